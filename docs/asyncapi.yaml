@@ -78,6 +78,7 @@ channels:
       client.refresh: { $ref: '#/components/messages/client.refresh' }
       client.ping: { $ref: '#/components/messages/client.ping' }
       client.authors: { $ref: '#/components/messages/client.authors' }
+      client.view: { $ref: '#/components/messages/client.view' }
       server.welcome: { $ref: '#/components/messages/server.welcome' }
       server.opened: { $ref: '#/components/messages/server.opened' }
       server.closed: { $ref: '#/components/messages/server.closed' }
@@ -95,6 +96,8 @@ channels:
       server.changed: { $ref: '#/components/messages/server.changed' }
       server.latest: { $ref: '#/components/messages/server.latest' }
       server.totals: { $ref: '#/components/messages/server.totals' }
+      server.blocks: { $ref: '#/components/messages/server.blocks' }
+      server.view: { $ref: '#/components/messages/server.view' }
       server.receipt: { $ref: '#/components/messages/server.receipt' }
       server.draft: { $ref: '#/components/messages/server.draft' }
       server.streamed: { $ref: '#/components/messages/server.streamed' }
@@ -186,6 +189,15 @@ operations:
       messages:
         - { $ref: '#/channels/socket/messages/server.profiles' }
         - { $ref: '#/channels/socket/messages/server.error' }
+  view:
+    action: receive
+    channel: { $ref: '#/channels/socket' }
+    messages: [{ $ref: '#/channels/socket/messages/client.view' }]
+    reply:
+      channel: { $ref: '#/channels/socket' }
+      messages:
+        - { $ref: '#/channels/socket/messages/server.view' }
+        - { $ref: '#/channels/socket/messages/server.error' }
   tell:
     action: receive
     summary: Frames that the server does not answer.
@@ -213,6 +225,8 @@ operations:
       - { $ref: '#/channels/socket/messages/server.changed' }
       - { $ref: '#/channels/socket/messages/server.latest' }
       - { $ref: '#/channels/socket/messages/server.totals' }
+      - { $ref: '#/channels/socket/messages/server.blocks' }
+      - { $ref: '#/channels/socket/messages/server.view' }
       - { $ref: '#/channels/socket/messages/server.receipt' }
       - { $ref: '#/channels/socket/messages/server.draft' }
       - { $ref: '#/channels/socket/messages/server.streamed' }
@@ -239,6 +253,17 @@ components:
           previews: { type: boolean, description: "With `latest`: asks for short, less frequent previews of large rooms." }
           totals: { type: boolean, description: Asks for the frame `totals`. }
           streamed: { type: boolean, description: Asks for the frames about unfinished messages. }
+          view:
+            type: object
+            description: Asks for a view, in place of `heads`, `totals` and `draft`.
+            properties:
+              rooms: { type: integer, minimum: 0, maximum: 1000, description: So many of the most recently active rooms. }
+              inbox: { type: integer, minimum: 0, maximum: 100, description: So many of the newest inbox items. }
+              threads: { type: integer, minimum: 0, maximum: 100, description: So many followed threads. }
+              drafts: { type: boolean, description: The user's drafts. }
+              later: { type: boolean, description: Scheduled messages and reminders. }
+              settings: { type: boolean, description: "Preferences, notification settings and blocks." }
+              known: { type: array, items: { type: string }, description: The tags of the items that the client has. }
           resume:
             type: object
             description: The position of the client in each room.
@@ -258,6 +283,23 @@ components:
           after: { $ref: '#/components/schemas/Position' }
           incarnation: { $ref: '#/components/schemas/Incarnation' }
           check: { $ref: '#/components/schemas/Check' }
+          messages: { type: integer, minimum: 0, maximum: 500, description: "Adds so many of the newest messages, and all later ones, to the view." }
+          thread: { $ref: '#/components/schemas/Seq' }
+    client.view:
+      name: view
+      summary: Change what the connection's view shows, with the fields of `view` in `identify`. Answered with `view`.
+      payload:
+        type: object
+        required: [type]
+        properties:
+          type: { const: view }
+          rooms: { $ref: '#/components/messages/client.identify/payload/properties/view/properties/rooms' }
+          inbox: { $ref: '#/components/messages/client.identify/payload/properties/view/properties/inbox' }
+          threads: { $ref: '#/components/messages/client.identify/payload/properties/view/properties/threads' }
+          drafts: { $ref: '#/components/messages/client.identify/payload/properties/view/properties/drafts' }
+          later: { $ref: '#/components/messages/client.identify/payload/properties/view/properties/later' }
+          settings: { $ref: '#/components/messages/client.identify/payload/properties/view/properties/settings' }
+          known: { $ref: '#/components/messages/client.identify/payload/properties/view/properties/known' }
     client.close:
       name: close
       summary: Stop receiving the entries of a room. Answered with `closed`.
@@ -271,20 +313,22 @@ components:
     client.send:
       name: send
       summary: >-
-        Send a message. Room, writer and `n` identify it; a repeat gets the same answer and is not stored again. Without
-        `writer` and `n`, the server numbers it.
+        Send a message. Room, writer and `n` identify it; a repeat gets the same answer and is not stored again. A `key`
+        can take the place of `writer` and `n`. Without any of them, the server numbers the message.
       payload:
         type: object
         required: [type, room, kind, body]
-        dependencies: { writer: ['n'], 'n': [writer] }
+        dependencies: { writer: ['n'], 'n': [writer], key: { not: { required: [writer] } } }
         properties:
           type: { const: send }
           room: { $ref: '#/components/schemas/RoomId' }
+          key: { $ref: '#/components/schemas/WriterId' }
           writer: { $ref: '#/components/schemas/WriterId' }
           'n': { $ref: '#/components/schemas/Counter' }
           kind: { type: string, enum: [message, reply, edit, deletion, reaction] }
           target: { $ref: '#/components/schemas/Seq' }
           body: { $ref: '#/components/schemas/Body' }
+          seen: { $ref: '#/components/schemas/Position' }
           traceparent: { type: string, description: W3C trace context of the client's span. }
         if: { properties: { kind: { const: message } } }
         else: { required: [target] }
@@ -319,6 +363,7 @@ components:
           type: { const: read }
           room: { $ref: '#/components/schemas/RoomId' }
           seq: { $ref: '#/components/schemas/Position' }
+          thread: { $ref: '#/components/schemas/Seq' }
     client.typing:
       name: typing
       summary: The user is typing. Not stored, and ignored for rooms that are not open.
@@ -406,6 +451,7 @@ components:
           heartbeat_ms: { $ref: '#/components/schemas/Duration' }
           limits: { $ref: '#/components/schemas/Limits' }
           rates: { $ref: '#/components/schemas/Rates' }
+          view: { type: boolean, description: Whether the connection has the view that it has asked for. }
     server.opened:
       name: opened
       summary: The room is open. Its next entry is `after` + 1, unless a `gap` comes first. Without an `id` after a resume.
@@ -576,6 +622,30 @@ components:
             description: Users whose profile has changed. They are watched and may be seen, or are the user of this connection.
             items: { $ref: '#/components/schemas/UserId' }
           preferences: { type: boolean, description: "Whether the user's preferences have changed, or the answer to `GET /v1/me/keys`." }
+          all: { type: boolean, description: "Whether drafts, threads and inbox states may have changed, too." }
+    server.blocks:
+      name: blocks
+      summary: All users whom the user has blocked. Sent before the first counts unless there are none, and after each change.
+      payload:
+        type: object
+        required: [type, users]
+        properties:
+          type: { const: blocks }
+          users: { type: array, items: { $ref: '#/components/schemas/UserId' } }
+    server.view:
+      name: view
+      summary: Changes to the connection's view, which apply in the order of these fields.
+      payload:
+        type: object
+        required: [type]
+        properties:
+          type: { const: view }
+          outdated: { type: array, items: { type: string }, description: Remove the items that have one of these tags. }
+          remove: { type: array, items: { type: string }, description: Remove the items whose keys begin with one of these texts. }
+          items: { type: object, additionalProperties: true, description: New and replaced items by key. `null` removes the item. }
+          updates: { type: object, additionalProperties: { type: object }, description: "New values of some fields, by the key of their item." }
+          tags: { type: object, additionalProperties: { type: string }, description: "New tags, by the key of their item or of its part." }
+          complete: { type: boolean, description: Whether this frame completes what the client has asked for. }
     server.latest:
       name: latest
       summary: >-

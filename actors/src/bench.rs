@@ -66,7 +66,16 @@ pub fn room_steps(load: RoomLoad) -> impl FnMut() -> usize {
         let session = &sessions[speaker];
         let writer = WriterId::from_u128(speaker as u128 + 1);
         let (kind, trace) = (Kind::Message, TraceContext::NONE);
-        let draft = NewEntry { user: session.user, writer, n, kind, target: None, body: body.clone(), trace };
+        let draft = NewEntry {
+            user: session.user,
+            writer,
+            n,
+            kind,
+            target: None,
+            body: body.clone(),
+            trace,
+            seen: Default::default(),
+        };
         let reply = ReplyTo::Session { session: session.clone(), attempt: 1 };
         room.handle(RoomInput::Send(SendRequest::new(draft, reply, None)), NOW, out);
     };

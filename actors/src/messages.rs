@@ -12,9 +12,12 @@ use protocol::{
     server::{Ack, Gap, Opened, Page, Reset},
 };
 use serde::{Deserialize, Serialize};
-use store::traits::{
-    log::LogCounts,
-    members::{InviteRecord, Mention, RoomRecord},
+use store::{
+    rules::programs::bots::is_bot,
+    traits::{
+        log::LogCounts,
+        members::{InviteRecord, Mention, RoomRecord},
+    },
 };
 use telemetry::{Span, TraceContext};
 use tokio::sync::oneshot;
@@ -57,9 +60,37 @@ pub struct NewEntry {
     pub target: Option<Seq>,
     /// The content.
     pub body: Body,
+    /// What its author had been shown of the room.
+    #[serde(default, skip_serializing_if = "Seen::is_all")]
+    pub seen: Seen,
     /// The trace of the send. Between nodes it travels in the envelope.
     #[serde(skip)]
     pub trace: TraceContext,
+}
+
+/// What the author of a message had been shown of its room. The message moves their read mark only past that.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Seen {
+    /// Every message.
+    #[default]
+    All,
+    /// The messages up to this entry.
+    UpTo(Seq),
+    /// The messages up to the author's read mark.
+    Marked,
+    /// Every message, except those after the author's read mark that mention them.
+    AllButMentions,
+}
+
+impl Seen {
+    /// What a client has said, or else `default`. A bot has seen everything, because most bots set no read marks.
+    pub fn of(author: UserId, said: Option<Seq>, default: Self) -> Self {
+        if is_bot(author) { Self::All } else { said.map_or(default, Self::UpTo) }
+    }
+
+    pub(crate) fn is_all(&self) -> bool {
+        *self == Self::All
+    }
 }
 
 /// A room to create.
@@ -218,6 +249,8 @@ pub(crate) struct SendRequest {
     pub(crate) span: Span,
     /// For a bot in a direct room: whether the store has said that its owner is not blocked.
     pub(crate) is_block_checked: bool,
+    /// Its author's read mark; 0 if that is of no use. `None` until the room has decided whether to read it.
+    pub(crate) read_mark: Option<Seq>,
     /// Whether its author was erased while it waited in the room.
     pub(crate) is_author_erased: bool,
     /// For a deletion by an administrator of the server, who need not be a member: when its target was reported.
@@ -246,6 +279,7 @@ impl SendRequest {
             permit,
             span: Span::NONE,
             is_block_checked: false,
+            read_mark: None,
             is_author_erased: false,
             reported_at: None,
             is_from_backend: false,

@@ -117,7 +117,7 @@ impl RecentEntries {
     }
 
     /// All held entries, oldest first.
-    pub(crate) fn iter(&self) -> impl Iterator<Item = &Entry> {
+    pub(crate) fn iter(&self) -> impl DoubleEndedIterator<Item = &Entry> {
         self.entries.iter()
     }
 

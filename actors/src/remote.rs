@@ -170,6 +170,11 @@ impl RemoteNodes {
         self.peers.as_ref().map(|peers| peers.others()).unwrap_or_default()
     }
 
+    /// Whether a node has announced at least this [`KNOWN_MESSAGES`](crate::peers::KNOWN_MESSAGES).
+    pub(crate) fn knows(&self, peer: PeerId, messages: u32) -> bool {
+        self.peers.as_ref().is_some_and(|peers| peers.known_messages(peer) >= messages)
+    }
+
     /// Sends a message that the peer needs.
     pub(crate) fn send(&self, peer: PeerId, message: &PeerMessage<'_>) -> Result<(), LinkUnavailable> {
         self.send_bytes(peer, Priority::Required, message.encode().into(), TraceContext::NONE)

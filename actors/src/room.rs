@@ -128,6 +128,8 @@ pub(crate) enum RoomMessage {
     TargetLoaded { writer: WriterId, target: Seq, found: Result<Option<TargetEntry>, StoreError> },
     /// Whether the owner of a bot is blocked.
     BlockLoaded { writer: WriterId, is_blocked: Result<bool, StoreError> },
+    /// The read mark of the author whose send waits.
+    ReadMarkLoaded { writer: WriterId, mark: Result<Seq, StoreError> },
     /// The backend's message hook has answered, or has failed.
     HookAnswered { writer: WriterId, verdict: Box<Verdict> },
     /// Apply the retention policy now.
@@ -358,6 +360,9 @@ impl Actor for RoomActor {
             RoomMessage::BlockLoaded { writer, is_blocked } => {
                 self.take(&myself, actor, RoomInput::BlockLoaded { writer, is_blocked });
             }
+            RoomMessage::ReadMarkLoaded { writer, mark } => {
+                self.take(&myself, actor, RoomInput::ReadMarkLoaded { writer, mark });
+            }
             RoomMessage::HookAnswered { writer, verdict } => {
                 self.take(&myself, actor, RoomInput::HookAnswered { writer, verdict: *verdict });
             }
@@ -437,6 +442,9 @@ impl RoomActor {
             RoomOutput::LoadWriter(writer) => self.load_writer(myself, writer),
             RoomOutput::LoadTarget { writer, target } => self.load_target(myself, writer, target),
             RoomOutput::LoadBlock { writer, person, owner } => self.load_block(myself, writer, person, owner),
+            RoomOutput::LoadReadMark { writer, user, thread } => {
+                self.load_read_mark(myself, writer, user, thread)
+            }
             RoomOutput::CallHook(entry) => self.call_hook(myself, actor, entry),
             RoomOutput::Deliver(delivery) => self.deliver(actor, delivery),
             RoomOutput::Ack { to, ack } => self.context.audiences.ack(to, ack),
@@ -530,6 +538,7 @@ impl RoomActor {
             RoomInput::WriterLoaded { .. }
             | RoomInput::TargetLoaded { .. }
             | RoomInput::BlockLoaded { .. }
+            | RoomInput::ReadMarkLoaded { .. }
             | RoomInput::HookAnswered { .. }
             | RoomInput::AppendPermitted
             | RoomInput::RetentionPartDone(_)

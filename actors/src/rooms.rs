@@ -66,7 +66,7 @@ pub use crate::{
     groups::{GROUP_MEMBERS, group_room, is_group},
     messages::{
         AdminCommand, NewEntry, NewRoom, OpenRequest, PermissionChange, ReadPosition, RetentionOutcome,
-        RoomCommand,
+        RoomCommand, Seen,
     },
 };
 
@@ -315,7 +315,7 @@ impl Rooms {
 
     /// Whether the room's messages are stored. That never changes, so the store is asked once while the room has an
     /// actor here.
-    async fn durability(&self, room: RoomId) -> Result<Durability, Refusal> {
+    pub async fn durability(&self, room: RoomId) -> Result<Durability, Refusal> {
         let child = self.context.rooms.get(room);
         let known = child.as_ref().map(|child| &child.extra.durability);
         if let Some(durability) = known.and_then(OnceLock::get) {

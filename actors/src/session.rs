@@ -50,6 +50,11 @@ pub trait Outbox: Send + Sync + 'static {
         false
     }
 
+    /// Whether a [view](protocol::view) is made of the frames. It needs the counts of open rooms, and [`Notice::Changed`].
+    fn wants_view(&self) -> bool {
+        false
+    }
+
     /// Removes a send from the session's unanswered ones. `false` if it was not among them; then the answer is not
     /// pushed.
     fn settle(&self, room: RoomId, writer: WriterId, n: u64) -> bool;
@@ -167,8 +172,25 @@ pub enum Notice {
     },
     /// The user's home has dropped this session: it calls [`crate::Users::connect`] again.
     UserEnded,
+    /// The user's own state has changed. Only for an outbox that [wants a view](Outbox::wants_view).
+    Changed(OwnChange),
     /// The session closes with this code.
     End(CloseCode),
+}
+
+/// Which part of a user's own state has changed. Nodes exchange it, so only add variants at the end.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum OwnChange {
+    /// Any part. A node of the previous release does not say which.
+    Any,
+    /// Preferences, notification settings or keys.
+    Settings,
+    /// The blocked users.
+    Blocks,
+    /// The states of inbox items in this room.
+    Inbox(RoomId),
+    /// Scheduled messages or reminders.
+    Later,
 }
 
 /// Why a request was refused.
@@ -219,7 +241,7 @@ impl Refusal {
 }
 
 /// The refusal when the store has failed, which is logged.
-pub(crate) fn store_is_away(error: &StoreError) -> Refusal {
+pub fn store_is_away(error: &StoreError) -> Refusal {
     tracing::warn!(%error, "the database failed");
     Refusal::unavailable(error)
 }

@@ -104,6 +104,7 @@ pub fn final_entry(message: &UnfinishedMessage, end: EndReason) -> Option<NewEnt
         target: message.target,
         body: message.final_body(end)?,
         trace: TraceContext::NONE,
+        seen: Default::default(),
     })
 }
 

@@ -50,6 +50,7 @@ pub(crate) fn draft(user: UserId, n: u64, text: &str) -> NewEntry {
         target: None,
         body: Body::text(text).unwrap(),
         trace: TraceContext::NONE,
+        seen: Default::default(),
     }
 }
 

@@ -44,9 +44,14 @@ class Server:
             "ROOKERY__PUSH__FCM_TOKEN_URL": "https://127.0.0.1:1/token",
             "ROOKERY__WEBHOOKS__ALLOWED_NETWORKS": "127.0.0.1/32",
         }
+        self.url = "http://127.0.0.1:0"
+        self.start()
+
+    def start(self):
+        """After `stop`, the server starts on the same port."""
         with self._log.open("w") as log:
-            env = self._env | {"ROOKERY__LISTEN__ADDRESS": "127.0.0.1:0"}
-            self._process = subprocess.Popen([PROGRAM, "serve"], cwd=folder, env=env, stdout=log)
+            env = self._env | {"ROOKERY__LISTEN__ADDRESS": self.url.removeprefix("http://")}
+            self._process = subprocess.Popen([PROGRAM, "serve"], cwd=self._log.parent, env=env, stdout=log)
         self.url = until(self._printed_url)
 
     def _printed_url(self):

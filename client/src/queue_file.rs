@@ -54,6 +54,8 @@ pub(crate) struct StoredMessage {
     /// It was never sent, because it waits for a new writer.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_held: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) seen: Option<Seq>,
     #[serde(flatten)]
     pub(crate) content: Content,
 }

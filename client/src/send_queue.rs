@@ -55,6 +55,8 @@ pub struct Pending {
     pub body: Body,
     /// The W3C trace context of the application's span, if it has one.
     pub traceparent: Option<String>,
+    /// The last entry of the room that its author had been shown, if that is known.
+    pub seen: Option<Seq>,
     pub(crate) seal: Option<Box<Seal>>,
     /// Sent on the current connection, and not answered yet.
     in_flight: bool,
@@ -145,11 +147,11 @@ impl SendQueue {
     pub(crate) fn restore(
         &mut self,
         message: usize,
-        StoredMessage { n, seal, is_held, content }: StoredMessage,
+        StoredMessage { n, seal, is_held, seen, content }: StoredMessage,
     ) {
         self.push(message, content.kind, content.target, content.body);
         if let Some(restored) = self.queue.back_mut() {
-            (restored.n, restored.seal) = (n, seal);
+            (restored.n, restored.seal, restored.seen) = (n, seal, seen);
             (restored.attempts, restored.is_inherited) = (u32::from(!is_held), !is_held);
         }
     }
@@ -215,6 +217,7 @@ impl SendQueue {
             target,
             body,
             traceparent: None,
+            seen: None,
             seal: None,
             in_flight: false,
             attempts: 0,
@@ -228,6 +231,13 @@ impl SendQueue {
     pub fn follow(&mut self, traceparent: &str) {
         if let Some(newest) = self.queue.back_mut() {
             newest.traceparent = Some(traceparent.to_owned());
+        }
+    }
+
+    /// Sets [`Pending::seen`] of the message that was pushed last.
+    pub fn set_seen(&mut self, seen: Option<Seq>) {
+        if let Some(newest) = self.queue.back_mut() {
+            newest.seen = seen;
         }
     }
 
@@ -564,7 +574,7 @@ mod tests {
     fn new_messages_never_get_a_number_of_an_earlier_process() {
         let mut queue = SendQueue::restored(WRITER, 4);
         let content = Content { kind: Kind::Message, target: None, body: Body::text("old").unwrap() };
-        queue.restore(0, StoredMessage { n: 5, seal: None, is_held: false, content });
+        queue.restore(0, StoredMessage { n: 5, seal: None, is_held: false, seen: None, content });
         queue.push(1, Kind::Message, None, Body::text("new").unwrap());
         assert_eq!(take_all(&mut queue), [(0, 5)]);
         assert_eq!(queue.seen(6, 106), Verdict::default(), "the file was outdated");

@@ -200,7 +200,10 @@ impl ClientState {
             unsettled.is_unsaved = true;
         }
         if outcome == Outcome::Open {
-            self.room(room).sends.push(message, content.kind, target, content.body);
+            let seen = self.position(room);
+            let sends = &mut self.room(room).sends;
+            sends.push(message, content.kind, target, content.body);
+            sends.set_seen(seen);
         }
         message
     }
@@ -361,7 +364,9 @@ impl ClientState {
         let mut turns = self.rooms.iter().filter(|(key, _)| **key > after).chain(self.rooms.iter());
         let key = *turns.find(|(_, room)| fits(room).is_some())?.0;
         self.last_served = Some(key);
-        let sends = &mut self.room(key).sends;
+        let RoomState { sends, wanted, .. } = self.room(key);
+        // The server would assume that the author has been shown all of a room that was opened later.
+        let nothing_seen = wanted.then_some(0);
         let writer = sends.writer();
         let pending = sends.take()?;
         let (message, is_repeat) = (pending.message, pending.is_repeat());
@@ -373,6 +378,8 @@ impl ClientState {
             target: pending.target,
             body: pending.wire_body().clone(),
             traceparent: pending.traceparent.clone(),
+            seen: pending.seen.or(nothing_seen),
+            is_keyed: false,
         };
         self.record.resends += u64::from(is_repeat);
         let message = &mut self.record.messages[message];
@@ -495,7 +502,15 @@ impl RoomState {
             let after = after.or_else(|| self.inbox.as_ref()?.after());
             self.stream = StreamState::Opening { id: Some(id), after };
             let check = after.and_then(|after| self.check_value(after));
-            return Some(ClientFrame::Open(Open { id, room, after, incarnation, check }));
+            return Some(ClientFrame::Open(Open {
+                id,
+                room,
+                after,
+                incarnation,
+                check,
+                messages: None,
+                thread: None,
+            }));
         }
         let after = self.gap_to_fill().filter(|_| pacer.allows(RateKind::History, now))?;
         self.page = Some(id);

@@ -49,6 +49,16 @@ fn with_header(kind: u8, payload: &[u8]) -> Bytes {
     bytes.freeze()
 }
 
+/// A frame of [`Frames`] without its header.
+pub(crate) fn payload(frame: &[u8]) -> &[u8] {
+    let header = match frame.get(1) {
+        Some(126) => 4,
+        Some(127) => HEADER_BYTES,
+        _ => 2,
+    };
+    frame.get(header..).unwrap_or_default()
+}
+
 /// Whether one of these control frames is a close frame. Their length always fits into the second byte.
 pub(crate) fn has_close(mut frames: &[u8]) -> bool {
     while let [kind, length, rest @ ..] = frames {
@@ -75,7 +85,7 @@ mod tests {
             let mut socket = FrameSocket::new(std::io::Cursor::new(bytes.to_vec()));
             let frame = socket.read(None).unwrap().unwrap();
             assert!(frame.header().is_final && frame.header().mask.is_none());
-            assert_eq!(frame.into_payload().len(), length);
+            assert_eq!((frame.into_payload().len(), super::payload(&bytes).len()), (length, length));
             assert_eq!(socket.into_inner().1.len(), 0, "nothing is left over");
         }
     }

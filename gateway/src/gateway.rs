@@ -4,7 +4,7 @@ use std::{io, net::SocketAddr, sync::Arc, time::Duration};
 
 use actors::{Clock, Rooms, SecureRandom, Users};
 use axum::Router;
-use operations::credentials::Identifier;
+use operations::{Operations, credentials::Identifier};
 use telemetry::Tracer;
 use tokio::sync::Semaphore;
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
@@ -20,6 +20,7 @@ use crate::{
     send_tracer::SendTracer,
     session::{GatewayContext, Meter, SessionRegistry},
     tls::{Certificates, TlsError},
+    view::ViewSources,
 };
 
 /// How long aborted connections may take to end.
@@ -35,8 +36,10 @@ pub struct GatewayParts {
     pub identifier: Arc<dyn Identifier>,
     /// Answers all requests but WebSocket upgrades.
     pub router: Router,
-    /// The forms of the REST API for errors and profiles.
+    /// The forms of the REST API for errors, profiles and the items of views.
     pub views: RestViews,
+    /// What views are read from, and what completes messages with a key. Without it, connections have neither.
+    pub operations: Option<Arc<Operations>>,
     /// The wall clock.
     pub clock: Arc<dyn Clock>,
     /// Source of ids and secrets.
@@ -82,7 +85,18 @@ impl Gateway {
     /// # Errors
     /// When the address is in use or the certificate can't be used.
     pub async fn start(parts: GatewayParts) -> Result<Self, GatewayStartError> {
-        let GatewayParts { rooms, users, identifier, router, views, clock, random, tracer, settings } = parts;
+        let GatewayParts {
+            rooms,
+            users,
+            identifier,
+            router,
+            views,
+            operations,
+            clock,
+            random,
+            tracer,
+            settings,
+        } = parts;
         for name in proxy_names(&settings) {
             name.resolve_first().await;
         }
@@ -100,10 +114,17 @@ impl Gateway {
         let send_tracer = Arc::new(SendTracer::new(tracer, counters.clone()));
         let scheduler = Arc::clone(rooms.scheduler());
         let start_queue = AdmissionQueue::for_sessions(&settings, &counters);
+        let view_sources = operations.clone().map(|operations| {
+            let (rooms, users, clock, start_queue) =
+                (rooms.clone(), users.clone(), clock.clone(), start_queue.clone());
+            Arc::new(ViewSources { operations, rooms, users, forms: views, clock, start_queue })
+        });
         let context = GatewayContext {
+            view_sources,
             rooms,
             users,
             identifier,
+            operations,
             views,
             clock,
             random,

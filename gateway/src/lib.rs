@@ -7,6 +7,7 @@
 //! * [`listener`]: accepts connections, speaks TLS ([`tls`]) and HTTP, and tells upgrades from other requests;
 //!   [`request`]: what it tells the router; [`proxies`]: who may name a client's IP address;
 //! * [`session`]: one WebSocket, from `identify` to its close;
+//! * [`view`]: the finished items of a client that lets the server keep its state;
 //! * [`outbox`]: the write half of a socket, which the actors write to directly; [`stream`]: the read half, under [`web_socket`];
 //! * [`send_window`]: the sends that no room has answered yet;
 //! * [`frames`]: encodes frames for sockets;
@@ -46,6 +47,7 @@ mod simulation;
 mod stream;
 pub mod tls;
 mod uptime;
+mod view;
 mod web_socket;
 
 pub use counters::Counters;

@@ -267,6 +267,7 @@ mod tests {
             target: None,
             body: Body::text(text).unwrap(),
             trace: TraceContext::NONE,
+            seen: Default::default(),
         }
     }
 

@@ -9,7 +9,8 @@
 //! ```
 //!
 //! In reading order: [`socket`], [`identify`], [`waiting`], [`messages`], [`state`], and this
-//! file, which does what the state decides, with [`session_context`], [`sends`], [`send_numbers`], [`lookups`], [`position_checks`],
+//! file, which does what the state decides, with [`session_context`], [`sends`], [`send_numbers`], [`keyed_sends`],
+//! [`lookups`], [`position_checks`],
 //! [`authors`] and [`one_room`].
 //! [`registry`] lists all sockets; [`reports`], with `diagnostics`, shows those of one user.
 
@@ -17,6 +18,7 @@ mod authors;
 mod diagnostics;
 mod gateway_context;
 mod identify;
+mod keyed_sends;
 mod lookups;
 mod messages;
 mod one_room;
@@ -55,16 +57,17 @@ pub use self::registry::Meter;
 use self::{
     diagnostics::Diagnostics,
     identify::{ClosingSocket, IdentifiedSocket, UnidentifiedSocket, refused_end},
+    keyed_sends::KeyedSends,
     messages::{Now, SessionAction, SessionInput, SocketEnd, WorkResult, error_frame},
     position_checks::PositionChecks,
     reports::{ClosedSocket, SocketReport},
     send_numbers::SendNumbers,
-    session_context::{HomeRegistration, SessionContext},
+    session_context::{HomeRegistration, SessionContext, for_users},
     socket::{SessionSocket, SocketEvent},
     state::SessionState,
 };
 pub(crate) use self::{gateway_context::GatewayContext, registry::SessionRegistry};
-use crate::{Frames, limits::AddressPermit, outbox::SocketOutbox, stream::Transport};
+use crate::{Frames, limits::AddressPermit, outbox::SocketOutbox, stream::Transport, view::ViewHandle};
 
 /// How often a new session lets other tasks run before it is welcomed, so that the answers of its rooms leave in the
 /// same write. One turn is not always enough: the first ends early if a room has answered, while others are still at
@@ -125,7 +128,7 @@ async fn welcome(
         Ok(started) => started,
         Err(end) => return Err((identified.socket, end)),
     };
-    let IdentifiedSocket { socket, identity, request } = identified;
+    let IdentifiedSocket { socket, identity, mut request } = identified;
     let outbox = socket.outbox().clone();
     outbox.set_requested_frames(&request);
     let session = Session {
@@ -135,9 +138,11 @@ async fn welcome(
         outbox: outbox.clone(),
     };
     let registration = HomeRegistration::new(gateway.clone(), session.clone());
+    let view = request.view.take().zip(gateway.view_sources.clone());
+    let view = view.map(|(request, sources)| Box::new(ViewHandle::start(sources, &session, *request)));
     let connecting = async {
         let mut is_signed_in = pin!(is_signed_in(gateway, identity).fuse());
-        let for_users = one_room::for_users(&session, identity.rights.only_room());
+        let for_users = for_users(&session, view.as_deref(), identity.rights);
         let allowance = gateway.users.connect_if(for_users, &mut is_signed_in, Some(Arc::new(place))).await?;
         // A known device is not checked. But the check also records that the response to a refresh has arrived.
         if identity.refresh_mark.is_some() && !is_signed_in.is_terminated() {
@@ -158,7 +163,7 @@ async fn welcome(
         }
     };
     let now = gateway.now();
-    let welcome = welcome_frame(gateway, now, &request, &identity, &session);
+    let welcome = welcome_frame(gateway, now, &request, &identity, &session, view.is_some());
     let state = SessionState::new(gateway.settings.clone(), &identity, session.id, now);
     let context = SessionContext {
         gateway: gateway.clone(),
@@ -167,6 +172,7 @@ async fn welcome(
         allowance,
         state,
         numbers: SendNumbers::default(),
+        view,
         registration,
     };
     let (connected_at, diagnostics) = (now.wall, Diagnostics::default());
@@ -174,6 +180,7 @@ async fn welcome(
         socket,
         context,
         work: None,
+        keyed_sends: None,
         checks: PositionChecks::default(),
         timer_at: None,
         connected_at,
@@ -218,6 +225,7 @@ fn welcome_frame(
     request: &Identify,
     identity: &Identity,
     session: &Session,
+    view: bool,
 ) -> Bytes {
     let welcome = Welcome {
         id: request.id,
@@ -230,6 +238,7 @@ fn welcome_frame(
         heartbeat_ms: gateway.settings.heartbeat.as_millis() as u64,
         limits: Limits::default(),
         rates: Some(Box::new(gateway.settings.rates())),
+        view,
     };
     Frames.encode(&ServerFrame::Welcome(welcome), session.outbox.encoding())
 }
@@ -239,6 +248,7 @@ struct ActiveSession {
     socket: Box<SessionSocket>,
     context: SessionContext,
     work: Option<Pin<Box<dyn Future<Output = WorkResult> + Send>>>,
+    keyed_sends: Option<Box<KeyedSends>>,
     checks: PositionChecks,
     /// When the timer fires that is set.
     timer_at: Option<Duration>,
@@ -284,7 +294,15 @@ impl ActiveSession {
     /// The next thing that happens, or the reason to end.
     fn poll(&mut self, context: &mut Context<'_>) -> Poll<Result<SessionInput, SocketEnd>> {
         let now = self.context.gateway.now();
-        let event = self.socket.poll(context);
+        while let Some(Poll::Ready(answer)) = self.keyed_sends.as_mut().map(|sends| sends.poll(context)) {
+            let Some(answer) = answer else {
+                return Poll::Ready(Err(SocketEnd::Close(CloseCode::Overloaded)));
+            };
+            self.answer(now, &answer);
+        }
+        let is_full = self.keyed_sends.as_ref().is_some_and(|sends| sends.is_full());
+        let event =
+            if is_full { self.socket.poll_without_reading(context) } else { self.socket.poll(context) };
         self.context.state.wrote(now, self.socket.progress());
         if let Poll::Ready(event) = event {
             return Poll::Ready(self.input(now, event));
@@ -386,17 +404,22 @@ impl ActiveSession {
                 }
             }
         }
+        let SessionContext { view, state, .. } = &mut self.context;
+        if let Some(view) = view {
+            view.keep_rooms(|room| state.rooms().any(|open| open == room));
+        }
         None
     }
 
     fn perform(&mut self, now: Now, action: SessionAction) -> ActionResult {
         let Self { socket, context, checks, .. } = self;
-        let SessionContext { gateway, session, .. } = context;
+        let SessionContext { gateway, session, .. } = &*context;
         match action {
             SessionAction::SendFrame(frame) => self.answer(now, &frame),
             SessionAction::OpenRoom { room, id, after, incarnation } => {
                 let trace = TraceContext::NONE;
-                let open = OpenRequest { session: session.clone(), id, room, after, incarnation, trace };
+                let open =
+                    OpenRequest { session: context.for_room(room), id, room, after, incarnation, trace };
                 if let Err(refusal) = gateway.rooms.open(open) {
                     return ActionResult::Input(SessionInput::OpenRefused { room, refusal });
                 }
@@ -404,11 +427,24 @@ impl ActiveSession {
             SessionAction::CheckPosition(room, position) => checks.start(context, room, position),
             SessionAction::LeaveRoom(room) => gateway.rooms.close(room, session.id),
             SessionAction::WatchRoom { room, open } => gateway.users.watch_room(session, room, open),
-            SessionAction::RejoinRoom { room, at } => gateway.rooms.rejoin(room, session, at),
+            SessionAction::RejoinRoom { room, at } => gateway.rooms.rejoin(room, &context.for_room(room), at),
             SessionAction::ForwardSend(mut send) => {
-                context.numbers.number(&mut send, || gateway.random.bits());
+                context.numbers.number(&mut send, || context.gateway.random.bits());
                 self.tell(now, self.context.send(now, *send));
             }
+            SessionAction::QueueKeyedSend(send) => {
+                self.keyed_sends.get_or_insert_default().add(context, *send)
+            }
+            SessionAction::ChangeView(request) => {
+                if let Err(refusal) = context.change_view(*request) {
+                    self.answer(now, &error_frame(None, None, refusal));
+                }
+            }
+            SessionAction::OpenInView { open, is_open } => match context.open_in_view(open, is_open) {
+                Ok(None) => {}
+                Ok(Some(open)) => return ActionResult::Input(SessionInput::OpenForView(open)),
+                Err(refusal) => self.answer(now, &error_frame(Some(open.id), Some(open.room), refusal)),
+            },
             SessionAction::Resend(room) => self.tell(now, self.context.resend(now, room)),
             SessionAction::ResendOverdue => self.tell(now, self.context.resend_overdue(now)),
             SessionAction::RefuseSend { room, writer, n, attempt, refusal } => {

@@ -221,6 +221,9 @@ fn deliberate_bugs_are_found() {
         ("dropped-mention", "StaysNew"),
         ("late-counts", "FirstCounts"),
         ("untold-mark", "MarksAnnounced"),
+        ("unseen-read", "ReadsOnlyShown"),
+        ("revived-tick", "TicksFinal"),
+        ("untold-change", "ChangesAnnounced"),
     ]) {
         let breaks =
             |seed| run(seed, &steps(seed, STEPS), Some(bug)).wrong.iter().any(|it| it.starts_with(promise));

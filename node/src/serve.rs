@@ -200,6 +200,7 @@ impl Server {
             identifier,
             router,
             views: rest::VIEWS,
+            operations: Some(self.operations.clone()),
             clock,
             random,
             tracer,

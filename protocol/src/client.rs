@@ -4,7 +4,7 @@ use std::{borrow::Cow, collections::BTreeMap};
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
-use crate::{Body, Incarnation, Kind, Millis, RoomId, Seq, UserId, WriterId, input};
+use crate::{Body, Incarnation, Kind, Millis, RoomId, Seq, UserId, WriterId, input, view::ViewRequest};
 
 /// The client's own number for a request; the answer repeats it. At most 2^53 - 1.
 pub type RequestId = u64;
@@ -53,6 +53,9 @@ pub enum ClientFrame {
     /// Read the profiles of users who are or were in an open room. Answered with `profiles`.
     #[serde(deserialize_with = "input::object")]
     Authors(Authors),
+    /// Change what the view of this connection shows. Answered with `view`.
+    #[serde(deserialize_with = "input::object")]
+    View(Box<ViewRequest>),
 }
 
 /// Authenticates the client and resumes its rooms. Later versions add fields, so create it with `..Identify::default()`.
@@ -88,6 +91,9 @@ pub struct Identify {
     /// Asks for the frames about [unfinished messages](crate::streamed).
     #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "input::or_default")]
     pub streamed: bool,
+    /// Asks for a [view](crate::view) in place of `heads`, `totals` and `draft`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub view: Option<Box<ViewRequest>>,
 }
 
 /// Reads `resume`, without the rooms that are `null`.
@@ -156,6 +162,12 @@ pub struct Open {
     /// responds with `reset`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub check: Option<Millis>,
+    /// Adds so many of the newest messages, and all later ones, to the connection's [view](crate::view), in place of the entries.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub messages: Option<usize>,
+    /// With `messages`: the first message of a thread, whose replies are meant.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub thread: Option<Seq>,
 }
 
 /// Stop receiving the entries of a room.
@@ -171,6 +183,8 @@ pub struct Close {
 ///
 /// A client may leave out `writer` and `n`, which then are [`Send::NO_WRITER`] and 0: the server numbers the message. Such a
 /// message can't be repeated, because a repeat would be another message.
+///
+/// Or it may give each message a `key` instead, which is read as the writer of that one message.
 #[derive(Debug, Clone, PartialEq, Deserialize)]
 #[serde(try_from = "SendFields")]
 pub struct Send {
@@ -188,6 +202,11 @@ pub struct Send {
     pub body: Body,
     /// W3C trace context of the client's own span, if the message belongs to a trace.
     pub traceparent: Option<String>,
+    /// The last entry of the room that the author had been shown. The message moves their read mark only if no other user's message
+    /// follows that entry.
+    pub seen: Option<Seq>,
+    /// Whether `writer` is the message's own `key`, and `n` is 1. The server then orders and repeats it, and completes its body.
+    pub is_keyed: bool,
 }
 
 impl Send {
@@ -202,14 +221,17 @@ impl Send {
 
 impl Serialize for Send {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let Self { room, writer, n, kind, target, body, traceparent } = self;
+        let Self { room, writer, n, kind, target, body, traceparent, seen, is_keyed } = self;
+        let is_numbered = !self.is_unnumbered() && !is_keyed;
         let fields = SendFields {
             room: *room,
-            writer: (!self.is_unnumbered()).then_some(*writer),
-            n: (!self.is_unnumbered()).then_some(*n),
+            key: is_keyed.then_some(*writer),
+            writer: is_numbered.then_some(*writer),
+            n: is_numbered.then_some(*n),
             kind: Cow::Borrowed(kind),
             target: *target,
             body: Cow::Borrowed(body),
+            seen: *seen,
             traceparent: traceparent.as_deref().map(Cow::Borrowed),
         };
         fields.serialize(serializer)
@@ -221,6 +243,8 @@ impl Serialize for Send {
 struct SendFields<'a> {
     room: RoomId,
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    key: Option<WriterId>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     writer: Option<WriterId>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     n: Option<u64>,
@@ -228,6 +252,8 @@ struct SendFields<'a> {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     target: Option<Seq>,
     body: Cow<'a, Body>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    seen: Option<Seq>,
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "input::any_text")]
     traceparent: Option<Cow<'a, str>>,
 }
@@ -236,14 +262,17 @@ impl TryFrom<SendFields<'_>> for Send {
     type Error = &'static str;
 
     fn try_from(fields: SendFields<'_>) -> Result<Self, Self::Error> {
-        let SendFields { room, writer, n, kind, target, body, traceparent } = fields;
-        let (writer, n) = match (writer, n) {
-            (Some(writer), Some(n)) => (writer, n),
-            (None, None) => (Self::NO_WRITER, 0),
-            (Some(_), None) | (None, Some(_)) => return Err("`writer` and `n` belong together"),
+        let SendFields { room, key, writer, n, kind, target, body, seen, traceparent } = fields;
+        let (writer, n) = match (key, writer, n) {
+            (Some(key), None, None) => (key, 1),
+            (Some(_), ..) => return Err("`key` takes the place of `writer` and `n`"),
+            (None, Some(writer), Some(n)) => (writer, n),
+            (None, None, None) => (Self::NO_WRITER, 0),
+            (None, ..) => return Err("`writer` and `n` belong together"),
         };
-        let (kind, body) = (kind.into_owned(), body.into_owned());
-        Ok(Self { room, writer, n, kind, target, body, traceparent: traceparent.map(Cow::into_owned) })
+        let (kind, body, traceparent) =
+            (kind.into_owned(), body.into_owned(), traceparent.map(Cow::into_owned));
+        Ok(Self { room, writer, n, kind, target, body, traceparent, seen, is_keyed: key.is_some() })
     }
 }
 
@@ -300,6 +329,9 @@ pub struct Read {
     pub room: RoomId,
     /// The last entry that the user has read. The mark never moves back.
     pub seq: Seq,
+    /// The first message of a thread, if that thread's mark is meant.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub thread: Option<Seq>,
 }
 
 /// The user is typing.

@@ -188,6 +188,11 @@ impl<'de> Visitor<'de> for &mut FrameHead {
                 "id" => self.id = valid(fields.next_value()?).filter(|id| *id <= limits::MAX_COUNTER),
                 "room" => self.room = valid(fields.next_value()?),
                 "writer" => self.writer = valid(fields.next_value()?),
+                "key" => {
+                    if let Some(key) = valid(fields.next_value()?) {
+                        (self.writer, self.n) = (Some(key), Some(1));
+                    }
+                }
                 "n" => self.n = valid(fields.next_value()?).filter(|n| *n <= limits::MAX_COUNTER),
                 _ => _ = fields.next_value::<IgnoredAny>()?,
             }
@@ -215,20 +220,24 @@ fn largest_counter(frame: &ClientFrame) -> u64 {
             let positions = identify.resume.values().flat_map(|room| [room.after, life(room.incarnation)]);
             positions.chain(identify.id).max().unwrap_or(0)
         }
-        ClientFrame::Open(open) => open.id.max(open.after.unwrap_or(0)).max(life(open.incarnation)),
+        ClientFrame::Open(open) => {
+            open.id.max(open.after.unwrap_or(0)).max(life(open.incarnation)).max(open.thread.unwrap_or(0))
+        }
         ClientFrame::Close(close) => close.id,
-        ClientFrame::Send(send) => send.n.max(send.target.unwrap_or(0)),
+        ClientFrame::Send(send) => send.n.max(send.target.max(send.seen).unwrap_or(0)),
         ClientFrame::History(history) => history.id.max(match history.from {
             Some(HistoryFrom::Before(seq) | HistoryFrom::After(seq) | HistoryFrom::Around(seq)) => seq,
             None => 0,
         }),
         ClientFrame::Authors(authors) => authors.id,
-        ClientFrame::Read(read) => read.seq,
+        ClientFrame::Read(read) => read.seq.max(read.thread.unwrap_or(0)),
         ClientFrame::Refresh(refresh) => refresh.id,
         ClientFrame::Ping(ping) => ping.id.unwrap_or(0),
-        ClientFrame::Typing(_) | ClientFrame::Watch(_) | ClientFrame::Unwatch(_) | ClientFrame::Status(_) => {
-            0
-        }
+        ClientFrame::Typing(_)
+        | ClientFrame::Watch(_)
+        | ClientFrame::Unwatch(_)
+        | ClientFrame::Status(_)
+        | ClientFrame::View(_) => 0,
     }
 }
 
@@ -272,7 +281,7 @@ pub enum DecodeError {
 
 const CLIENT_KINDS: &[&str] = &[
     "identify", "open", "close", "send", "history", "read", "typing", "watch", "unwatch", "status",
-    "refresh", "ping", "authors",
+    "refresh", "ping", "authors", "view",
 ];
 
 const SERVER_KINDS: &[&str] = &[
@@ -303,6 +312,8 @@ const SERVER_KINDS: &[&str] = &[
     "streamed",
     "streamed_text",
     "streamed_end",
+    "blocks",
+    "view",
 ];
 
 /// The `type` of every [`ClientFrame`].

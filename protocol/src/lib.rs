@@ -9,7 +9,8 @@
 //!   [`current`]: messages after their edits; [`cards`]: structured messages of bots; [`encryption`]: sealed messages;
 //! * [`timeline`]: pages of messages with their edits, reactions and threads; [`streamed`]: messages that are still being written;
 //! * [`imported`]: entries that an import has added;
-//! * [`client`] and [`server`]: the frames, one enum for each direction;
+//! * [`client`] and [`server`]: the frames, one enum for each direction; [`view`]: those of a client that lets the server keep its
+//!   state;
 //! * [`error`] and [`close`]: why a request is refused, and why a connection ends;
 //! * [`codec`]: encodes frames as JSON or MessagePack, and decodes them; [`input`]: the rules for reading them;
 //! * [`limits`]: all limits that a client can reach.
@@ -28,6 +29,8 @@
 //!     target: None,
 //!     body: Body::text("Hello").unwrap(),
 //!     traceparent: None,
+//!     seen: None,
+//!     is_keyed: false,
 //! });
 //! let text = String::from_utf8(Encoding::Json.encode_client(&frame)).unwrap();
 //! assert!(text.starts_with(r#"{"type":"send","room":"00000000000000000000000000000001""#));
@@ -55,6 +58,7 @@ pub mod threads;
 pub mod timeline;
 pub mod unread;
 mod value;
+pub mod view;
 
 pub use client::ClientFrame;
 pub use close::CloseCode;

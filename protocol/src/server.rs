@@ -9,6 +9,7 @@ use crate::{
     input,
     limits::{Limits, Rates},
     streamed::{StreamedEnd, StreamedMessage, StreamedText},
+    view::ViewChanges,
 };
 
 /// A frame from the server. Later versions add variants.
@@ -97,6 +98,12 @@ pub enum ServerFrame {
     /// An unfinished message is stored or discarded.
     #[serde(deserialize_with = "input::object")]
     StreamedEnd(StreamedEnd),
+    /// The users whom the user has blocked.
+    #[serde(deserialize_with = "input::object")]
+    Blocks(Blocks),
+    /// Changes to the connection's view.
+    #[serde(deserialize_with = "input::object")]
+    View(Box<ViewChanges>),
 }
 
 /// The client is identified, and may send other frames.
@@ -124,6 +131,9 @@ pub struct Welcome {
     /// The rate limits of this server. They are boxed to keep [`ServerFrame`] small.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rates: Option<Box<Rates>>,
+    /// Whether the connection has the [view](crate::view) that it has asked for. A server of an earlier release has none.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "input::or_default")]
+    pub view: bool,
 }
 
 /// The room is open.
@@ -229,6 +239,9 @@ pub struct Head {
     /// Those of them that mention the user or everybody in the room.
     #[serde(default, skip_serializing_if = "is_zero", deserialize_with = "input::or_default")]
     pub mentions: u64,
+    /// The user's read mark. Only the server's own copy for a [view](crate::view) has it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub read_seq: Option<Seq>,
 }
 
 /// A message is stored; in an ephemeral room, it is ordered.
@@ -354,6 +367,16 @@ pub struct Changed {
     /// Whether the user's preferences have changed, or their keys, or what their devices ask of each other to get those.
     #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "input::or_default")]
     pub preferences: bool,
+    /// Whether a server has failed that may have left any change of the user's own state unannounced, also of drafts and threads.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "input::or_default")]
+    pub all: bool,
+}
+
+/// The users whom the user has blocked: before the first counts unless there are none, and after each change.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Blocks {
+    /// All of them.
+    pub users: Vec<UserId>,
 }
 
 /// The new entries of a room that is not open, before the [`Heads`] that announces them. Best effort, and only for

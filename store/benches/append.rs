@@ -34,6 +34,7 @@ fn batch(owner: &Ownership, count: u64, write_id: u128) -> AppendBatch {
         target: None,
         body: Some(body.clone()),
         counts: None,
+        keeps_mark: false,
     };
     AppendBatch { rows: (1..=count).map(row).collect(), write_id, derived: DerivedUpdates::default() }
 }

@@ -316,6 +316,7 @@ async fn append(store: &Arc<ScyllaStore>, owner: Box<Ownership>, count: u64) -> 
         target: None,
         body: Some(Body::text(&text(owner.head() + place)).unwrap()),
         counts: None,
+        keeps_mark: false,
     };
     let write_id = (owner.room().as_u128() << 64) | u128::from(owner.head() + 1);
     let batch =

@@ -10,9 +10,11 @@ use telemetry::TraceContext;
 use super::Inbound;
 use crate::{
     messages::LatestRequest,
+    messages::Seen,
     peers::PeerId,
     remote::wire::{Announcements, PeerMessage, summaries::WireUpdate},
     room::RoomMessage,
+    session::OwnChange,
     session::Refusal,
     users::SignOutScope,
 };
@@ -24,7 +26,8 @@ impl Inbound {
         match message {
             // To the owner of a room.
             PeerMessage::Open(asked) => self.open(peer, asked, trace),
-            PeerMessage::Send(asked) => self.send(peer, asked, trace),
+            PeerMessage::Send(asked) => self.send(peer, asked, Seen::All, trace),
+            PeerMessage::SendUnseen(asked, seen) => self.send(peer, asked, seen, trace),
             PeerMessage::Typing { room, user } => {
                 self.cast_to_room(room.0, RoomMessage::Typing { user: user.0 });
             }
@@ -157,7 +160,8 @@ impl Inbound {
                 users.show_receipt(to.0, ReadReceipt { room: room.0, user: user.0, seq });
             }
             PeerMessage::ProfileChanged { user } => users.show_changed_profile(user.0),
-            PeerMessage::PreferencesChanged { user } => users.show_changed_preferences(user.0),
+            PeerMessage::PreferencesChanged { user } => users.show_change(user.0, OwnChange::Any),
+            PeerMessage::OwnChanged { user, change } => users.show_change(user.0, change),
             PeerMessage::DraftChanged { user, room, thread, version } => {
                 let version = version.map(str::to_owned);
                 users.show_changed_draft(user.0, &DraftChanged { room: room.0, thread, version });

@@ -6,7 +6,7 @@ use tokio::time::Instant;
 
 use super::Inbound;
 use crate::{
-    messages::{NewEntry, OpenAttempt, OpenRequest, ReplyTo, SendRequest},
+    messages::{NewEntry, OpenAttempt, OpenRequest, ReplyTo, Seen, SendRequest},
     peers::PeerId,
     remote::{
         Location, proxy,
@@ -39,7 +39,7 @@ impl Inbound {
         }
     }
 
-    pub(super) fn send(&self, peer: PeerId, asked: WireSend<'_>, trace: TraceContext) {
+    pub(super) fn send(&self, peer: PeerId, asked: WireSend<'_>, seen: Seen, trace: TraceContext) {
         let WireSend { room, session, user, device, attempt, writer, n, kind, target, body } = asked;
         let room = room.0;
         if !self.check_owner(peer, room) {
@@ -50,7 +50,7 @@ impl Inbound {
         };
         let session = proxy::session(self.remote(), peer, session.0, user.0, device.0);
         let (user, writer, kind) = (user.0, writer.0, Kind::from_name(kind));
-        let draft = NewEntry { user, writer, n, kind, target, body, trace };
+        let draft = NewEntry { user, writer, n, kind, target, body, seen, trace };
         let bytes = draft.body.as_json().len();
         let reply = ReplyTo::Session { session: session.clone(), attempt };
         let told = self.rooms.cast(room, bytes, |permit| {

@@ -16,7 +16,7 @@ use tokio::time::Instant;
 
 use super::{
     RemoteNodes,
-    wire::{PeerMessage, RawId, WireOpen, WireSend},
+    wire::{OWN_VIEWS, PeerMessage, RawId, WireOpen, WireSend},
 };
 use crate::{
     messages::{NewEntry, OpenGuard, OpenRequest},
@@ -103,7 +103,7 @@ impl Forwarder {
         route.used_at = now;
         route.senders.insert(session.id);
         let Some(peer) = route.at else { return };
-        let message = PeerMessage::Send(WireSend {
+        let send = WireSend {
             room: RawId(room),
             session: RawId(session.id),
             user: RawId(session.user),
@@ -114,7 +114,12 @@ impl Forwarder {
             kind: draft.kind.as_str(),
             target: draft.target,
             body: draft.body.as_json(),
-        });
+        };
+        let message = if !draft.seen.is_all() && remote.knows(peer, OWN_VIEWS) {
+            PeerMessage::SendUnseen(send, draft.seen)
+        } else {
+            PeerMessage::Send(send)
+        };
         if remote.send_bytes(peer, Priority::Required, message.encode().into(), draft.trace).is_err() {
             route.wait(now);
         }

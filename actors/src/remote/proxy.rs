@@ -71,6 +71,7 @@ impl Outbox for ProxyOutbox {
             | Notice::Opened { .. }
             | Notice::AudienceEnded { .. }
             | Notice::UserEnded
+            | Notice::Changed(_)
             | Notice::End(_) => return,
         };
         // If it is lost, the session repeats its request, as after every answer that does not come.

@@ -22,7 +22,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use store::traits::members::MemberState;
 
 use self::summaries::{WireReply, WireRequest, WireUpdate};
-use crate::{peers::PeerId, session::Refusal};
+use crate::{messages::Seen, peers::PeerId, session::OwnChange, session::Refusal};
 
 /// An id as its 16 bytes. (Its own serialised form is text, for clients.)
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -348,7 +348,17 @@ pub(crate) enum PeerMessage<'a> {
         thread: Option<Seq>,
         version: Option<&'a str>,
     },
+    /// As `Send`, if the author had not been shown everything. Needs [`OWN_VIEWS`].
+    SendUnseen(WireSend<'a>, Seen),
+    /// To a user's nodes, in place of `PreferencesChanged`. Needs [`OWN_VIEWS`].
+    OwnChanged {
+        user: User,
+        change: OwnChange,
+    },
 }
+
+/// The [`KNOWN_MESSAGES`](crate::peers::KNOWN_MESSAGES) from which on a node knows `SendUnseen` and `OwnChanged`.
+pub(crate) const OWN_VIEWS: u32 = 19;
 
 /// How far the announcements between two nodes are, by their numbers.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]

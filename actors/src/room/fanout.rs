@@ -181,12 +181,12 @@ impl RoomActor {
     }
 
     /// Has authors told that they have read these entries, and followers of replies in their threads.
-    fn tell_users(&self, entries: &[Entry], derived_upto: Seq) {
+    fn tell_users(&self, state: &RoomState, entries: &[Entry], derived_upto: Seq) {
         for entry in entries.iter().filter(|entry| !entry.is_imported()) {
-            if marks_read(&entry.kind, entry.target, entry.body.as_ref()) {
+            if moves_mark(state, entry) {
                 self.context.author_marks.sent(entry.from, self.id, entry.seq, derived_upto);
             }
-            self.context.threads.sent(self.id, entry);
+            self.context.threads.sent(self.id, entry, state.keeps_mark(entry.seq));
         }
     }
 
@@ -223,7 +223,11 @@ impl RoomActor {
         let deletions = std::mem::take(&mut delivery.deletions);
         let head = RoomCounts::new(state.head(), state.counts());
         if state.durability() == Durability::Durable {
-            self.tell_users(&delivery.entries, ownership.as_ref().map_or(0, |owner| owner.marks_upto()));
+            self.tell_users(
+                state,
+                &delivery.entries,
+                ownership.as_ref().map_or(0, |owner| owner.marks_upto()),
+            );
             self.context.unread.followers.committed(self.id, &delivery.entries);
             self.index(&mut actor.bucket_indexer, &delivery.entries);
             self.index_timeline(&mut actor.bucket_watch, &delivery.entries);
@@ -232,7 +236,8 @@ impl RoomActor {
         }
         let after = head.seq.saturating_sub(delivery.entries.len() as Seq);
         let update = HeadUpdate { after, head, mentioned, deletions, entries: Vec::new() };
-        self.summaries().committed(self.id, state.durability(), &update, &delivery.entries);
+        let reading = delivery.entries.iter().filter(|entry| moves_mark(state, entry));
+        self.summaries().committed(self.id, state.durability(), &update, reading);
         self.update_overview(state, ownership.as_deref());
         self.context.unread.head_changed(self.id, update);
         self.pass_on_messages(state, &delivery.entries);
@@ -501,4 +506,9 @@ impl SharedGroup {
         bytes.extend(postcard::to_vec(acks).expect("acknowledgements have a known length"));
         bytes.into()
     }
+}
+
+/// Whether a committed entry moves its author's read mark in the room.
+fn moves_mark(state: &RoomState, entry: &Entry) -> bool {
+    !state.keeps_mark(entry.seq) && marks_read(&entry.kind, entry.target, entry.body.as_ref())
 }

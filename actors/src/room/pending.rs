@@ -131,6 +131,7 @@ impl PendingEntry {
             target: self.entry.target,
             body: Some(self.entry.body.clone()),
             counts: None,
+            keeps_mark: false,
         }
     }
 

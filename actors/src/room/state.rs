@@ -18,11 +18,12 @@ mod import;
 pub(crate) mod io;
 mod overview;
 pub(crate) mod retention;
-pub(crate) mod send;
+pub(crate) mod seen;
+mod send;
 mod streamed;
 
 use std::{
-    collections::{BTreeMap, HashMap, HashSet, VecDeque},
+    collections::{BTreeMap, BTreeSet, HashMap, HashSet, VecDeque},
     time::Duration,
 };
 
@@ -121,6 +122,8 @@ pub(crate) struct RoomState {
     /// The group that is being appended.
     in_flight: Vec<PendingEntry>,
     recent_entries: RecentEntries,
+    /// The recent and accepted messages that leave their authors' read marks where they are.
+    kept_marks: BTreeSet<Seq>,
     /// The oldest entry that is stored.
     first_kept: Seq,
     retention: RetentionRun,
@@ -194,6 +197,7 @@ impl RoomState {
             queue: VecDeque::new(),
             in_flight: Vec::new(),
             recent_entries,
+            kept_marks: recovery.rows.iter().filter(|row| row.keeps_mark).map(|row| row.seq).collect(),
             first_kept: recovery.first_kept,
             retention: RetentionRun::default(),
             erasures: Erasures::default(),
@@ -223,6 +227,7 @@ impl RoomState {
                 self.with_bots(bots, |room| room.create(*new, reply, now, out));
             }
             RoomInput::BlockLoaded { writer, is_blocked } => self.block_loaded(writer, is_blocked, now, out),
+            RoomInput::ReadMarkLoaded { writer, mark } => self.read_mark_loaded(writer, mark, now, out),
             RoomInput::HookAnswered { writer, verdict } => self.hook_answered(writer, verdict, now, out),
             RoomInput::WriterLoaded { writer, mark } => self.writer_loaded(writer, mark, now, out),
             RoomInput::TargetLoaded { writer, target, found } => {

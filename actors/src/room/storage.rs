@@ -146,6 +146,23 @@ impl RoomActor {
         });
     }
 
+    pub(super) fn load_read_mark(
+        &self,
+        myself: &ActorRef<RoomMessage>,
+        writer: WriterId,
+        user: UserId,
+        thread: Option<Seq>,
+    ) {
+        let (store, room, myself) = (Arc::clone(&self.context.environment.store), self.id, myself.clone());
+        tokio::spawn(async move {
+            let mark = match thread {
+                Some(root) => store.thread_of(user, room, root).await.map(|thread| thread.read),
+                None => store.read_marks(user, &[room]).await.map(|mut marks| marks.pop().unwrap_or(0)),
+            };
+            myself.cast(RoomMessage::ReadMarkLoaded { writer, mark })
+        });
+    }
+
     pub(super) fn load_target(&self, myself: &ActorRef<RoomMessage>, writer: WriterId, target: Seq) {
         let (store, id, myself) = (Arc::clone(&self.context.environment.store), self.id, myself.clone());
         tokio::spawn(async move {

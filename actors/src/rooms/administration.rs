@@ -69,7 +69,8 @@ impl Rooms {
     ) -> Result<(), Refusal> {
         let writer = request_writer(self.context.environment.random.bits());
         let (kind, target, body, trace) = (Kind::Deletion, Some(seq), Body::empty(), TraceContext::NONE);
-        let deletion = NewEntry { user: by, writer, n: 1, kind, target, body, trace };
+        let deletion =
+            NewEntry { user: by, writer, n: 1, kind, target, body, trace, seen: Default::default() };
         self.request(room, RoomRequest::DeleteReported { deletion, reported_at }).await.map(drop)
     }
 }

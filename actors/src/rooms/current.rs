@@ -67,15 +67,22 @@ impl Rooms {
         user: UserId,
         mine: &UserRoom,
     ) -> Result<(ReadPosition, Option<CurrentMessage>), Refusal> {
-        let room = mine.room.room;
+        let (room, away) = (mine.room.room, |error| store_is_away(&error));
+        let blocked = self.context.environment.store.blocked_by(user).await.map_err(away)?;
         if mine.room.durability == Durability::Durable {
             let readable = self.readable(user, room).await?;
-            let last = readable.last_message().await.map_err(|error| store_is_away(&error))?;
+            let mut last = readable.last_message().await.map_err(away)?;
+            if let Some(hidden) = last.take_if(|last| blocked.contains(&last.entry.from)) {
+                let is_blocked = |author| blocked.contains(&author);
+                last = readable.last_message_without(hidden.entry.seq, is_blocked).await.map_err(away)?;
+            }
             return Ok((self.read_position(user, mine).await?, last));
         }
         let (position, entries) = self.position_and_newest(user, room, PAGE_ENTRIES).await?;
-        let is_shown =
-            |entry: &&Entry| ThreadReply::is_room_message(&entry.kind, entry.target, entry.body.as_ref());
+        let is_shown = |entry: &&Entry| {
+            !blocked.contains(&entry.from)
+                && ThreadReply::is_room_message(&entry.kind, entry.target, entry.body.as_ref())
+        };
         Ok((position, entries.iter().rfind(is_shown).map(|message| current(message, &entries))))
     }
 

@@ -8,6 +8,7 @@ use store::{
     Listing, StoreError,
     rules::{
         programs::bots::is_bot,
+        read_marks::exclusions::Exclusions,
         reading::overview::{RoomOverview, read_people},
     },
     traits::{
@@ -49,6 +50,7 @@ struct Known {
     uses_overviews: bool,
     positions: HashMap<RoomId, ReadPosition>,
     overviews: HashMap<RoomId, Arc<RoomOverview>>,
+    exclusions: Exclusions,
 }
 
 impl Rooms {
@@ -130,14 +132,15 @@ impl Rooms {
         uses_overviews: bool,
     ) -> Result<Listing<ListedRoom>, ListError> {
         let before = read().await?.items;
-        let unread::Listed { mut positions, overviews } = self.context.unread.list(user, &before).await?;
+        let unread::Listed { mut positions, overviews, exclusions } =
+            self.context.unread.list(user, &before).await?;
         // Again, so that nobody gets a message that followed their removal.
         let Listing { items: memberships, next } = read().await?;
         let before: HashMap<RoomId, MemberRecord> = before.into_iter().collect();
         for (room, _) in memberships.iter().filter(|(room, member)| before.get(room) != Some(member)) {
             positions.remove(room);
         }
-        let known = &Known { uses_overviews, positions, overviews };
+        let known = &Known { uses_overviews, positions, overviews, exclusions };
         let rooms = stream::iter(memberships).map(|(room, member)| self.listed(room, member, known));
         let rooms: Vec<_> = rooms.buffered(CONCURRENT).try_collect().await?;
         Ok(Listing { items: rooms.into_iter().flatten().collect(), next })
@@ -158,7 +161,8 @@ impl Rooms {
         let Some(record) = record.filter(|record| !record.deleted) else { return Ok(None) };
         let is_simple = record.durability == Durability::Durable && known.uses_overviews;
         let (mine, position) = (UserRoom { room: record, member }, known.positions.get(&room).copied());
-        Ok(Some(match overview {
+        let is_blocked = |last: &CurrentMessage| known.exclusions.blocks(last.entry.from);
+        Ok(Some(match overview.filter(|overview| !overview.last.as_ref().is_some_and(is_blocked)) {
             Some(overview) if !member.is_joined() || (is_simple && position.is_some()) => ListedRoom {
                 mine,
                 position,

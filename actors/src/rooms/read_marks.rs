@@ -6,6 +6,7 @@
 use protocol::{Entry, ErrorCode, Incarnation, RoomId, Seq, UserId, entry::Durability, server::Page};
 use store::{
     StoreError,
+    rules::read_marks::exclusions::Exclusions,
     traits::{marks, members::UserRoom},
 };
 
@@ -66,9 +67,11 @@ impl Rooms {
         let head = self.stored_head(room).await?;
         let mark = self.stored_mark(user, room).await?.max(mine.unread_after());
         let (read, log) = marks::count_unread(store, user, &[(room, mark)]).await?.pop().unwrap_or_default();
-        let by_name =
-            if log.unread().messages > 0 { store.mentions_in(user, room).await? } else { Vec::new() };
-        Ok(ReadPosition { head, ..ReadPosition::counted(read, &log, by_name.into_iter()) })
+        let (unread, mut by_name, mut exclusions) = (&self.context.unread, Vec::new(), Exclusions::default());
+        if log.unread().messages > 0 {
+            (by_name, exclusions) = tokio::try_join!(store.mentions_in(user, room), unread.exclusions(user))?;
+        }
+        Ok(ReadPosition { head, ..unread.position(&exclusions, room, read, log, &by_name).await? })
     }
 
     async fn stored_head(&self, room: RoomId) -> Result<Seq, StoreError> {
@@ -89,8 +92,15 @@ impl Rooms {
         if self.durability(room).await? == Durability::Ephemeral {
             return Ok(page.head - after);
         }
-        let logs = self.context.environment.store.log_counts(&[(room, after)]).await;
-        Ok(logs.map_err(|error| store_is_away(&error))?.first().map_or(0, |log| log.unread().messages))
+        let count = async {
+            let (store, unread, wanted) =
+                (&self.context.environment.store, &self.context.unread, [(room, after)]);
+            let (mut logs, blocked) = tokio::try_join!(store.log_counts(&wanted), store.blocked_by(user))?;
+            unread
+                .position(&Exclusions::new(blocked, []), room, after, logs.pop().unwrap_or_default(), &[])
+                .await
+        };
+        Ok(count.await.map_err(|error| store_is_away(&error))?.unread)
     }
 
     /// As [`Self::mark_read`] for a user who has the room open, without a read and without waiting: the mark is stored within a

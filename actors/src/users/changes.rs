@@ -1,4 +1,4 @@
-//! Tells sessions that a profile, preferences or a draft have changed, so that their clients read them again.
+//! Tells sessions that a profile, a draft or another part of their user's state has changed, so that their clients read them again.
 
 use protocol::{
     ServerFrame, UserId,
@@ -8,8 +8,8 @@ use protocol::{
 use super::{Users, presence::PresenceMessage};
 use crate::{
     peers::Priority,
-    remote::wire::{PeerMessage, RawId},
-    session::FrameClass,
+    remote::wire::{OWN_VIEWS, PeerMessage, RawId},
+    session::{FrameClass, Notice, OwnChange},
 };
 
 impl Users {
@@ -20,9 +20,14 @@ impl Users {
     }
 
     /// Tells the user's own sessions.
-    pub fn preferences_changed(&self, user: UserId) {
-        self.show_changed_preferences(user);
-        self.send_to_nodes_of(user, &PeerMessage::PreferencesChanged { user: RawId(user) });
+    pub fn own_state_changed(&self, user: UserId, change: OwnChange) {
+        self.show_change(user, change);
+        let message = if self.remote.others().iter().all(|peer| self.remote.knows(*peer, OWN_VIEWS)) {
+            PeerMessage::OwnChanged { user: RawId(user), change }
+        } else {
+            PeerMessage::PreferencesChanged { user: RawId(user) }
+        };
+        self.send_to_nodes_of(user, &message);
     }
 
     /// Tells the user's own sessions.
@@ -35,12 +40,20 @@ impl Users {
     pub(crate) fn show_changed_profile(&self, user: UserId) {
         self.author_profiles.forget(user);
         self.unread.profile_changed(user);
-        self.show(user, &ServerFrame::Changed(Changed { profiles: vec![user], preferences: false }));
+        self.show(
+            user,
+            &ServerFrame::Changed(Changed { profiles: vec![user], preferences: false, all: false }),
+        );
         self.presence.cast(PresenceMessage::ProfileChanged(user));
     }
 
-    pub(crate) fn show_changed_preferences(&self, user: UserId) {
-        self.show(user, &ServerFrame::Changed(Changed { profiles: Vec::new(), preferences: true }));
+    pub(crate) fn show_change(&self, user: UserId, change: OwnChange) {
+        self.show(user, &ServerFrame::Changed(Changed { preferences: true, ..Changed::default() }));
+        for socket in self.remote.sessions.of(user).iter().filter(|socket| socket.session.outbox.wants_view())
+        {
+            socket.session.outbox.notify(Notice::Changed(change));
+        }
+        self.unread.own_state_changed(user, change);
     }
 
     pub(crate) fn show_changed_draft(&self, user: UserId, draft: &DraftChanged) {

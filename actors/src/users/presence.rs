@@ -298,7 +298,7 @@ impl Actor for PresenceActor {
                     self.push(&session, users, FrameClass::Ephemeral);
                 }
                 for (session, profiles) in state.take_changed_profiles() {
-                    let changed = ServerFrame::Changed(Changed { profiles, preferences: false });
+                    let changed = ServerFrame::Changed(Changed { profiles, preferences: false, all: false });
                     self.push_frame(&session, &changed, FrameClass::Ephemeral);
                 }
             }

@@ -76,4 +76,22 @@ impl Users {
         };
         lookup.get_or_try_init(first).await.cloned().map_err(|error| store_is_away(&error))
     }
+
+    /// As [`Self::author_profile`], for a caller who knows that its reader may see the profile.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub async fn shared_profile<F: Future<Output = Result<Option<Value>, StoreError>>>(
+        &self,
+        user: UserId,
+        read: impl FnOnce(Arc<dyn Store>) -> F,
+    ) -> Result<Option<Value>, StoreError> {
+        let lookup = self.author_profiles.lookup(user, RoomId::default());
+        lookup.get_or_try_init(|| read(Arc::clone(&self.environment.store))).await.cloned()
+    }
+
+    /// From now on, the views of the room's members are told when this user's profile changes. Call it before reading the profile.
+    pub fn follow_author(&self, user: UserId, room: RoomId) {
+        self.unread.add_author(user, room);
+    }
 }

@@ -40,12 +40,17 @@ struct NewReply {
 }
 
 impl ThreadChanges {
-    /// Notes a stored entry, if it is a reply in a thread or a deletion.
-    pub(crate) fn sent(&self, room: RoomId, entry: &Entry) {
+    /// Notes a stored entry, if it is a reply in a thread or a deletion. `keeps_mark` is that of its row.
+    pub(crate) fn sent(&self, room: RoomId, entry: &Entry, keeps_mark: bool) {
         if let Some(body) = &entry.body
             && let Some(ThreadReply { root, .. }) = ThreadReply::of(&entry.kind, entry.target, body)
         {
-            self.replied(room, root, entry.seq, (!keeps_read_mark(body)).then_some(entry.from));
+            self.replied(
+                room,
+                root,
+                entry.seq,
+                (!keeps_mark && !keeps_read_mark(body)).then_some(entry.from),
+            );
         }
         if let (Kind::Deletion, Some(target)) = (&entry.kind, entry.target) {
             self.deleted.insert((room, target));
@@ -137,6 +142,11 @@ impl Users {
     /// Tells all devices of a user how far they have read a thread.
     pub fn thread_read(&self, user: UserId, room: RoomId, root: Seq, read: Seq) {
         self.tell_of_thread(vec![user], ThreadHead { room, root, head: None, read: Some(read) });
+    }
+
+    /// Tells all devices of a user to request a thread again.
+    pub fn thread_changed(&self, user: UserId, room: RoomId, root: Seq) {
+        self.tell_of_thread(vec![user], ThreadHead { room, root, head: None, read: None });
     }
 
     /// Tells the sessions of these users on all nodes.

@@ -35,7 +35,10 @@ use std::{
 use dashmap::DashMap;
 use protocol::{RoomId, Seq, SessionId, UserId, server::ThreadHead};
 use ractor::{Actor, ActorCell, ActorProcessingErr, ActorRef, SpawnErr};
-use store::traits::{marks::ReadMark, members::MemberState};
+use store::{
+    rules::read_marks::exclusions::Authorship,
+    traits::{marks::ReadMark, members::MemberState},
+};
 use tokio::{sync::oneshot, time::Instant};
 
 use self::{
@@ -55,7 +58,7 @@ use crate::{
     peers::PeerId,
     remote::{RemoteNodes, losses::Loss},
     room_counts::HeadUpdate,
-    session::{Session, StartGuard},
+    session::{OwnChange, Session, StartGuard},
 };
 
 /// Stands for all members of a room that was deleted. No user has this id.
@@ -100,6 +103,8 @@ enum UnreadMessage {
     Author { user: UserId, room: RoomId },
     /// This user's profile has changed.
     ProfileChanged(UserId),
+    /// A part of this user's own state has changed.
+    OwnStateChanged(UserId, OwnChange),
     /// Rooms may be placed on other nodes now.
     PlacementChanged,
     /// This node may have missed read marks of a user.
@@ -126,7 +131,8 @@ impl UnreadHandle {
     ) -> Result<Self, SpawnErr> {
         let changed_heads = Arc::new(DashMap::with_shard_amount(HEADS_SHARDS));
         let owners = Owners::new(Arc::clone(&environment.store), Arc::clone(&remote));
-        let sources = Arc::new(Sources { owners, rooms: OnceLock::new() });
+        let (authorship, clock) = (Authorship::default(), Arc::clone(&environment.clock));
+        let sources = Arc::new(Sources { owners, rooms: OnceLock::new(), authorship, clock });
         let followers = Arc::new(Followers::default());
         let actor = UnreadActor {
             environment,
@@ -188,6 +194,10 @@ impl UnreadHandle {
 
     pub(crate) fn profile_changed(&self, user: UserId) {
         self.tell(UnreadMessage::ProfileChanged(user));
+    }
+
+    pub(crate) fn own_state_changed(&self, user: UserId, change: OwnChange) {
+        self.tell(UnreadMessage::OwnStateChanged(user, change));
     }
 
     pub(crate) fn member(&self, user: UserId, room: RoomId, state: MemberState, head: Seq) {
@@ -263,6 +273,7 @@ impl Actor for UnreadActor {
             UnreadMessage::Member { user, room, state: to, head } => state.member(user, room, to, head, out),
             UnreadMessage::Author { user, room } => state.add_author(user, room),
             UnreadMessage::ProfileChanged(user) => state.profile_changed(user, out),
+            UnreadMessage::OwnStateChanged(user, change) => state.own_state_changed(user, change, out),
             UnreadMessage::PlacementChanged => state.placement_changed(),
             UnreadMessage::MarksOutdated(user) => state.home_moved(user),
             UnreadMessage::Answer(answer, guard) => {

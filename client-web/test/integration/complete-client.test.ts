@@ -1,4 +1,4 @@
-/** The complete client of `docs/build/protocol.md`, as it is printed. */
+/** The client that the manual of the last release prints. It follows a room's log. */
 import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Server, until, WITHOUT_LIMITS } from "../server.js";
@@ -17,8 +17,7 @@ interface Message {
 }
 type ChatClass = new (server: string, room: string, token: () => string, show: (messages: Message[]) => void) => Chat;
 
-const guide = readFileSync(new URL("../../../docs/build/protocol.md", import.meta.url), "utf8");
-const code = /## A complete client[^]+?```js\n([^]+?)\n```/.exec(guide)![1]!;
+const code = readFileSync(new URL("../../../tests/surface/released/complete-client.js", import.meta.url), "utf8");
 const PrintedChat = new Function(`"use strict"; ${code}; return Chat;`)() as ChatClass;
 
 let server: Server;

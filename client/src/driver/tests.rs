@@ -83,6 +83,7 @@ fn welcome() -> ServerFrame {
         heartbeat_ms: 25_000,
         limits: Limits::default(),
         rates: None,
+        view: false,
     })
 }
 

@@ -118,7 +118,13 @@ fn stored(room: RoomId, RoomState { sends, sealing, .. }: &RoomState) -> StoredQ
     let messages = sends.pending().map(|pending| {
         let (kind, target, body) = (pending.kind.clone(), pending.target, pending.body.clone());
         let (seal, is_held) = (pending.seal.clone(), sends.holds(pending));
-        StoredMessage { n: pending.n, seal, is_held, content: Content { kind, target, body } }
+        StoredMessage {
+            n: pending.n,
+            seal,
+            is_held,
+            seen: pending.seen,
+            content: Content { kind, target, body },
+        }
     });
     let messages = messages.collect();
     StoredQueue {

@@ -59,6 +59,7 @@ pub(super) fn welcome() -> Welcome {
         heartbeat_ms: 1_000,
         limits: Limits::default(),
         rates: None,
+        view: false,
     }
 }
 
@@ -261,7 +262,7 @@ fn a_client_with_encryption_asks_for_changes_and_syncs_its_keys_after_one() {
     state.enable_encryption();
     assert!(identify(&mut state).changes);
     for preferences in [false, true] {
-        let changed = protocol::server::Changed { profiles: Vec::new(), preferences };
+        let changed = protocol::server::Changed { profiles: Vec::new(), preferences, all: false };
         state.received(ServerFrame::Changed(changed), NOW);
         assert_eq!(state.take_sync_needs().account, preferences);
     }

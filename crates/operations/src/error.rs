@@ -139,6 +139,17 @@ impl Error {
     }
 }
 
+impl Error {
+    /// What a WebSocket's client is told, which has no details. A failure of the store is logged.
+    pub fn into_refusal(self) -> Refusal {
+        match self {
+            Self::Refused(refusal) | Self::Fields { refusal, .. } => refusal,
+            Self::Store(error) => actors::session::store_is_away(&error),
+            Self::SecondFactor(_) | Self::NextStep(_) => Refusal::new(ErrorCode::Forbidden, self.to_string()),
+        }
+    }
+}
+
 impl From<Refusal> for Error {
     fn from(refusal: Refusal) -> Self {
         Self::Refused(refusal)

@@ -277,7 +277,7 @@ impl Operations {
         });
         let messages = subject!(Messages {
             store, rooms, users, clock, random, quotas, people;
-            pins: Default::default(), new_threads: daily(5_000)
+            shared_reads: Default::default(), pins: Default::default(), new_threads: daily(5_000)
         });
         let search_names = subject!(SearchNames { store, people });
         let administrators = subject!(Administrators {

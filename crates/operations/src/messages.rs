@@ -1,12 +1,15 @@
 //! Reading and sending messages outside a WebSocket session.
 //!
 //! * [`timeline`]: pages as a screen shows them; `pins`; `receipts`;
-//! * [`threads`], and the list of [`followed_threads`]; `inbox`.
+//! * [`threads`], and the list of [`followed_threads`]; `inbox`;
+//! * `keyed`: messages that the server completes; [`shared`]: what the views of a room's readers all need.
 
 pub mod followed_threads;
 mod inbox;
+mod keyed;
 mod pins;
 mod receipts;
+pub mod shared;
 pub mod threads;
 pub mod timeline;
 
@@ -43,6 +46,7 @@ pub struct Messages {
     pub(crate) pins: tokio::sync::RwLock<()>,
     /// Threads that a user follows or reads for the first time without taking part.
     pub(crate) new_threads: KeyedRateLimiter,
+    pub(crate) shared_reads: shared::SharedReads,
 }
 
 impl Messages {
@@ -140,6 +144,15 @@ impl Messages {
         Ok(self.rooms.post(room, entry).await?)
     }
 
+    /// As [`Self::post_entry`], for an entry [with a key](Self::post_keyed).
+    pub async fn post_keyed_entry(
+        &self,
+        DeferredRoom(room): DeferredRoom,
+        entry: NewEntry,
+    ) -> Result<(Seq, Millis), Error> {
+        self.post_keyed(room, entry).await
+    }
+
     /// Adds an entry that only administrators of the room may cause, as the first of its writer. Returns its sequence number.
     pub(crate) async fn post_for_administrator(
         &self,
@@ -158,6 +171,7 @@ impl Messages {
             target: None,
             body: Body::new(&body).expect("it is bounded below a body's limit"),
             trace: TraceContext::current(),
+            seen: Default::default(),
         };
         Ok(self.rooms.post(room, entry).await?.0)
     }

@@ -283,8 +283,16 @@ impl Notices {
         let body = json!({ "text": notice.text(&self.policy.public_url), "notice": notice });
         let body = Body::new(&body).expect("a notice is a short object");
         let (writer, trace) = (WriterId::from_u128(id), TraceContext::NONE);
-        let message =
-            NewEntry { user: NOTICES_BOT, writer, n: 1, kind: Kind::Message, target: None, body, trace };
+        let message = NewEntry {
+            user: NOTICES_BOT,
+            writer,
+            n: 1,
+            kind: Kind::Message,
+            target: None,
+            body,
+            trace,
+            seen: Default::default(),
+        };
         match self.rooms.post(room, message).await {
             Err(refusal) if may_succeed_later(&refusal) => Err(refusal.into()),
             // The user has encrypted the room, or this is a repeat.

@@ -3,6 +3,7 @@
 mod digests;
 mod subscriptions;
 
+use actors::session::OwnChange;
 use std::{
     collections::{BTreeSet, HashSet},
     sync::Arc,
@@ -73,7 +74,7 @@ impl Notifications {
             Some(times)
         };
         self.store.records().change(QuietTimes::none(user).key(), apply).await?;
-        self.users.preferences_changed(user);
+        self.users.own_state_changed(user, OwnChange::Settings);
         Ok(())
     }
 
@@ -97,7 +98,9 @@ impl Notifications {
             (std::mem::replace(&mut times.hours_zone, hours_zone.clone()) != hours_zone).then_some(times)
         };
         self.store.records().change(QuietTimes::none(user).key(), apply).await?;
-        Ok(self.store.set_user_notifications(user, chosen).await?)
+        self.store.set_user_notifications(user, chosen).await?;
+        self.users.own_state_changed(user, OwnChange::Settings);
+        Ok(())
     }
 
     /// Everything that a user has chosen.
@@ -121,7 +124,7 @@ impl Notifications {
             self.make_space_for_choice(user, room).await?;
         }
         self.store.set_room_notifications(user, room, chosen).await?;
-        self.users.preferences_changed(user);
+        self.users.own_state_changed(user, OwnChange::Settings);
         Ok(())
     }
 

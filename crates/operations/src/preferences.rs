@@ -1,5 +1,6 @@
 //! Preferences: values by name, which clients keep for their user on all devices.
 
+use actors::session::OwnChange;
 use std::{collections::BTreeMap, sync::Arc};
 
 use actors::Users;
@@ -60,7 +61,7 @@ impl Preferences {
             self.store.records().create(&consent).await?;
             self.users.consented_to_receipts(user);
         }
-        self.users.preferences_changed(user);
+        self.users.own_state_changed(user, OwnChange::Settings);
         Ok(parsed(values)?)
     }
 }

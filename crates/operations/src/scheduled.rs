@@ -11,6 +11,7 @@
 
 mod sending;
 
+use actors::session::OwnChange;
 use std::sync::Arc;
 
 use actors::{Clock, Rooms, SecureRandom, Users, users::SignOutScope};
@@ -264,7 +265,7 @@ impl Scheduler {
             return Err(changed_meanwhile());
         }
         self.jobs.cancel(old.job).await;
-        self.users.preferences_changed(caller.user);
+        self.users.own_state_changed(caller.user, OwnChange::Later);
         Ok(())
     }
 
@@ -334,7 +335,7 @@ impl Scheduler {
             };
             held.extend(self.store.records().change(item.key(), hold).await?);
         }
-        self.users.preferences_changed(user);
+        self.users.own_state_changed(user, OwnChange::Later);
         for Scheduled { id, plan, job, .. } in held.iter().filter(|_| !is_being_erased(&account)) {
             // A failure must not interrupt a revocation. The user's list shows the message anyway.
             let notice = Notice::NotSent { room: plan.room, id: *id, code };
@@ -376,7 +377,7 @@ impl Scheduler {
         if item.state == ScheduledState::Waiting && item.plan.at <= self.clock.now() + CLOCK_MARGIN {
             self.enqueue_sending(item.user, item.id, item.plan.at).await?;
         }
-        self.users.preferences_changed(item.user);
+        self.users.own_state_changed(item.user, OwnChange::Later);
         Ok(item)
     }
 

@@ -94,7 +94,19 @@ fn body(value: &impl Serialize) -> Body {
 
 fn row(owner: &Ownership, place: u64, at: Millis, from: UserId, kind: Kind, body: Body) -> Row {
     let (seq, epoch, writer) = (owner.head() + 1 + place, owner.epoch(), WriterId::from_u128(9));
-    Row { seq, epoch, writer, n: seq, from, at, kind, target: None, body: Some(body), counts: None }
+    Row {
+        seq,
+        epoch,
+        writer,
+        n: seq,
+        from,
+        at,
+        kind,
+        target: None,
+        body: Some(body),
+        counts: None,
+        keeps_mark: false,
+    }
 }
 
 async fn append(

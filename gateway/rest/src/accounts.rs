@@ -6,7 +6,7 @@ mod digests;
 mod emails;
 mod exports;
 pub(super) mod new_session;
-mod notifications;
+pub(super) mod notifications;
 mod origin;
 mod password_reset;
 mod preferences;

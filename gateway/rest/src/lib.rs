@@ -17,7 +17,11 @@
 //!                                                                                operations ◀───┘
 //! ```
 
-use std::sync::{Arc, LazyLock};
+use serde_json::json;
+use std::{
+    collections::HashMap,
+    sync::{Arc, LazyLock},
+};
 
 use axum::{
     Router,
@@ -84,6 +88,17 @@ pub use web::Asset;
 pub const VIEWS: RestViews = RestViews {
     problem: |refusal| Problem::from(refusal).into_response(),
     profile: |store, user, now| Box::pin(views::profile_json(store, user, now)),
+    read_profile: |profile| json!(views::Profile::from(profile)),
+    room: |operations, room| {
+        Box::pin(async move { Ok(json!(rooms::listed::my_room(&operations, room, &HashMap::new()).await?)) })
+    },
+    inbox_item: |item| json!(messages::inbox::InboxItemView::from(item)),
+    thread: |thread| json!(messages::followed_threads::FollowedThreadView::from(thread)),
+    draft: |room, draft| json!(messages::drafts::DraftView::new(room, draft)),
+    scheduled: |item| json!(messages::scheduled::ScheduledItem::from(item)),
+    notifications: |settings, times, now| {
+        json!(accounts::notifications::NotificationSettingsView::new(settings, times, now))
+    },
 };
 
 /// The REST API and the web client, for the listener.

@@ -1,13 +1,13 @@
 //! Reading, sending and finding messages.
 
 pub(super) mod current;
-mod drafts;
+pub(super) mod drafts;
 pub(super) mod entries;
-mod followed_threads;
-mod inbox;
+pub(super) mod followed_threads;
+pub(super) mod inbox;
 mod pins;
 mod receipts;
-mod scheduled;
+pub(super) mod scheduled;
 mod search;
 mod threads;
 pub(super) mod timeline;

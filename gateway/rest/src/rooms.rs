@@ -2,7 +2,7 @@
 
 mod groups;
 pub(super) mod invites;
-mod listed;
+pub(super) mod listed;
 pub(super) mod management;
 mod members;
 mod people;

@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use actors::{Clock, FlushScheduler, Rooms, SecureRandom, Users};
-use operations::credentials::Identifier;
+use operations::{Operations, credentials::Identifier};
 
 use super::{messages::Now, registry::SessionRegistry};
 use crate::{
     Counters, RestViews, SocketSettings, admission::AdmissionQueue, heartbeat::TimerWheel,
-    send_tracer::SendTracer, uptime::Uptime,
+    send_tracer::SendTracer, uptime::Uptime, view::ViewSources,
 };
 
 pub(crate) struct GatewayContext {
@@ -16,6 +16,8 @@ pub(crate) struct GatewayContext {
     pub(crate) users: Users,
     pub(crate) identifier: Arc<dyn Identifier>,
     pub(crate) views: RestViews,
+    pub(crate) operations: Option<Arc<Operations>>,
+    pub(crate) view_sources: Option<Arc<ViewSources>>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) random: Arc<dyn SecureRandom>,
     pub(crate) settings: Arc<SocketSettings>,

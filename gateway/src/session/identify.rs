@@ -3,7 +3,7 @@
 use actors::session::Refusal;
 use operations::credentials::{Credential, Identifier, Identity, refusals::refusal_text};
 use protocol::{ClientFrame, CloseCode, ErrorCode, client::Identify, limits};
-use store::rules::programs::bots::Scope;
+use store::rules::programs::bots::{Scope, is_bot};
 
 use super::{
     messages::{SocketEnd, error_frame},
@@ -64,7 +64,15 @@ impl UnidentifiedSocket {
             self.refuse(request.id, ErrorCode::TooMany, message);
             return Err(SocketEnd::Close(CloseCode::ProtocolError));
         }
+        if let Some(limit) = request.view.as_ref().and_then(|view| view.exceeded_limit()) {
+            self.refuse(request.id, ErrorCode::TooMany, limit);
+            return Err(SocketEnd::Close(CloseCode::ProtocolError));
+        }
         match self.check(&request, identifier).await {
+            Ok(identity) if request.view.is_some() && is_bot(identity.user) => {
+                self.refuse(request.id, ErrorCode::Forbidden, "a bot has no view".to_owned());
+                Err(SocketEnd::Close(CloseCode::ProtocolError))
+            }
             Ok(identity) => Ok((identity, request)),
             Err(code) => {
                 self.refuse(request.id, code, refusal_text(code).to_owned());

@@ -3,20 +3,26 @@
 use std::{future::Future, pin::Pin, time::Duration};
 
 use actors::session::Refusal;
-use operations::credentials::Credential;
-use protocol::{ErrorCode, client::History, limits};
+use operations::{Error, credentials::Credential};
+use protocol::{
+    ErrorCode,
+    client::{History, Read},
+    limits,
+};
 
 use super::{
     authors,
     messages::{Work, WorkResult},
-    one_room,
-    session_context::SessionContext,
+    session_context::{SessionContext, for_users},
 };
 
 impl SessionContext {
     pub(super) fn start(&self, work: Work) -> Pin<Box<dyn Future<Output = WorkResult> + Send>> {
         let (gateway, session) = (self.gateway.clone(), self.session.clone());
         let deadline = gateway.settings.work_timeout;
+        if let (Work::Mark(read), Some(view)) = (&work, &self.view) {
+            view.read(*read);
+        }
         match work {
             Work::Page(history) => Box::pin(async move {
                 let page = gateway.rooms.page(session.user, history.room, history.from, page_limit(&history));
@@ -29,6 +35,18 @@ impl SessionContext {
                     gateway.rooms.readable_from(room, session.id, page.first);
                 }
                 WorkResult::CatchUp { room, at, read }
+            }),
+            Work::Mark(Read { room, seq, thread: Some(root) }) => Box::pin(async move {
+                let read = async {
+                    let unsupported =
+                        || Refusal::new(ErrorCode::Unsupported, "this server takes no `thread`");
+                    let messages = &gateway.operations.as_ref().ok_or_else(unsupported)?.messages;
+                    messages
+                        .change_thread(session.user, room, root, None, Some(seq))
+                        .await
+                        .map_err(Error::into_refusal)
+                };
+                WorkResult::Mark(room, in_time(deadline, read).await)
             }),
             Work::Mark(mark)
                 if self.state.is_subscribed(mark.room)
@@ -56,7 +74,7 @@ impl SessionContext {
                 WorkResult::Refresh(refresh.id, identified.unwrap_or(Err(ErrorCode::Unavailable)))
             }),
             Work::Connect => {
-                let session = one_room::for_users(&session, self.state.rights().only_room());
+                let session = for_users(&session, self.view.as_deref(), self.state.rights());
                 Box::pin(async move {
                     WorkResult::Connect(in_time(deadline, gateway.users.connect(session)).await)
                 })

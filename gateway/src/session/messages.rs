@@ -7,8 +7,9 @@ use actors::{Notice, rooms::CheckedPosition, session::Refusal, users::Allowance}
 use operations::credentials::Identity;
 use protocol::{
     ClientFrame, CloseCode, DecodeError, ErrorCode, Incarnation, RoomId, Seq, ServerFrame, UserId, WriterId,
-    client::{Authors, History, PresenceStatus, Read, Refresh, RequestId, Resume, Send},
+    client::{Authors, History, Open, PresenceStatus, Read, Refresh, RequestId, Resume, Send},
     server::{self, Closed, Goodbye, Page, Refused},
+    view::ViewRequest,
 };
 
 /// What happens to a session.
@@ -18,6 +19,8 @@ pub(super) enum SessionInput {
     Welcomed(BTreeMap<RoomId, Resume>),
     /// The client sent a frame, or something that is none.
     Frame(Result<ClientFrame, DecodeError>),
+    /// The view needs the stream of a room.
+    OpenForView(Open),
     /// The client sent a WebSocket ping or pong.
     ControlFrame,
     /// An actor tells the session something.
@@ -55,6 +58,12 @@ pub(super) enum SessionAction {
     RejoinRoom { room: RoomId, at: Seq },
     /// Pass a client's send to its room.
     ForwardSend(Box<Send>),
+    /// Queue a client's send that has a key.
+    QueueKeyedSend(Box<Send>),
+    /// Change what the view shows.
+    ChangeView(Box<ViewRequest>),
+    /// Add the messages of a room or a thread to the view. `is_open`: whether the session has the room's stream already.
+    OpenInView { open: Open, is_open: bool },
     /// Pass all unanswered sends to the room again.
     Resend(RoomId),
     /// The same for all rooms that have not answered for too long.

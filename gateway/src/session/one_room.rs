@@ -26,8 +26,9 @@ impl Outbox for NoticesOnly {
         self.outbox.encoding()
     }
 
-    fn push(&self, _: &[Bytes], _: FrameClass) -> PushOutcome {
-        PushOutcome::Taken
+    /// The acknowledgements of a room on another node come this way, too.
+    fn push(&self, frames: &[Bytes], class: FrameClass) -> PushOutcome {
+        if class == FrameClass::Acks { self.outbox.push(frames, class) } else { PushOutcome::Taken }
     }
 
     fn settle(&self, room: RoomId, writer: WriterId, n: u64) -> bool {

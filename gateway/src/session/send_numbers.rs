@@ -43,6 +43,8 @@ mod tests {
             target: None,
             body: Body::text("a").unwrap(),
             traceparent: None,
+            seen: None,
+            is_keyed: false,
         };
         numbers.number(&mut send, || random);
         (send.writer.as_u128(), send.n)

@@ -2,10 +2,14 @@
 
 use std::time::Duration;
 
-use actors::{Notice, rooms::NewEntry, session::Refusal};
+use actors::{
+    Notice,
+    rooms::{NewEntry, Seen},
+    session::Refusal,
+};
 use protocol::{ErrorCode, Millis, RoomId, WriterId, client::Send};
 use store::records::request_writers::REQUEST_WRITERS;
-use telemetry::TraceContext;
+use telemetry::{Span, TraceContext};
 
 use super::{
     messages::{Now, refused_frame},
@@ -20,14 +24,11 @@ const UNRESPONSIVE_RETRY_MS: u64 = 2_000;
 impl SessionContext {
     /// Passes a new send to its room. Returns the refusal if it is refused at once.
     pub(super) fn send(&self, now: Now, send: Send) -> Option<RefusedSend> {
-        let Send { room, writer, n, kind, target, body, traceparent } = send;
-        if REQUEST_WRITERS.contains(&writer) {
-            let reason = "this writer is reserved for the server: choose a random id";
-            return Some(RefusedSend { room, writer, n, refusal: Refusal::new(ErrorCode::Invalid, reason) });
+        let (room, writer, n) = (send.room, send.writer, send.n);
+        if let Err(refusal) = check_writer(writer) {
+            return Some(RefusedSend { room, writer, n, refusal });
         }
-        let trace = TraceContext::NONE;
-        let mut entry = NewEntry { user: self.session.user, writer, n, kind, target, body, trace };
-        let span = self.gateway.send_tracer.sends(room, &mut entry, traceparent.as_deref());
+        let (entry, span) = self.entry_of(send);
         let entered = self.outbox.window(|window| window.enter(room, &entry, now.uptime));
         let mut send = UnansweredSend::new(room, entry, now.uptime);
         let refusal = match entered {
@@ -51,6 +52,16 @@ impl SessionContext {
         };
         send.span = span;
         Some(self.refuse(send, refusal))
+    }
+
+    /// The entry of a send, and the span that traces it.
+    pub(super) fn entry_of(&self, send: Send) -> (NewEntry, Span) {
+        let Send { room, writer, n, kind, target, body, traceparent, seen, .. } = send;
+        let (user, trace) = (self.session.user, TraceContext::NONE);
+        let seen = Seen::of(user, seen, self.state.seen_by_default(room));
+        let mut entry = NewEntry { user, writer, n, kind, target, body, seen, trace };
+        let span = self.gateway.send_tracer.sends(room, &mut entry, traceparent.as_deref());
+        (entry, span)
     }
 
     /// Ends the trace of a refused send and makes the refusal for the client.
@@ -124,6 +135,16 @@ impl SessionContext {
         let wait = self.outbox.window(|window| window.retries.next(now.uptime, wait, interval));
         refusal.retry_after(wait.as_millis() as u64)
     }
+}
+
+pub(super) fn check_writer(writer: WriterId) -> Result<(), Refusal> {
+    if REQUEST_WRITERS.contains(&writer) {
+        return Err(Refusal::new(
+            ErrorCode::Invalid,
+            "this writer is reserved for the server: choose a random id",
+        ));
+    }
+    Ok(())
 }
 
 /// A refusal that the client is told.

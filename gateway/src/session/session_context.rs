@@ -4,18 +4,25 @@ use std::sync::Arc;
 
 use actors::{
     FrameEncoder, Outbox, Session,
-    session::{FrameClass, PushOutcome},
+    session::{FrameClass, PushOutcome, Refusal},
     users::Allowance,
 };
-use protocol::{RoomId, ServerFrame, server::Page};
+use operations::credentials::Rights;
+use protocol::{
+    ErrorCode, RoomId, ServerFrame,
+    client::Open,
+    server::Page,
+    view::{MAX_MESSAGES, ViewRequest},
+};
 
 use super::{
     gateway_context::GatewayContext,
     messages::{CatchUpFrame, SessionInput, Work},
+    one_room,
     send_numbers::SendNumbers,
     state::SessionState,
 };
-use crate::{Frames, outbox::SocketOutbox};
+use crate::{Frames, outbox::SocketOutbox, view::ViewHandle};
 
 pub(super) struct SessionContext {
     pub(super) gateway: Arc<GatewayContext>,
@@ -26,6 +33,7 @@ pub(super) struct SessionContext {
     pub(super) allowance: Arc<Allowance>,
     pub(super) state: SessionState,
     pub(super) numbers: SendNumbers,
+    pub(super) view: Option<Box<ViewHandle>>,
     #[expect(dead_code, reason = "tells the user's home when it is dropped")]
     pub(super) registration: HomeRegistration,
 }
@@ -63,7 +71,7 @@ impl Drop for HomeRegistration {
 impl SessionContext {
     /// Pushes a page that the client asked for. If it does not fit, the state reads it again later.
     pub(super) fn push_page(&self, page: Page, work: Work) -> Option<SessionInput> {
-        match self.push(&ServerFrame::Page(page)) {
+        match push(&*self.outbox, &ServerFrame::Page(page)) {
             PushOutcome::Full => Some(SessionInput::PageNotPushed(work)),
             PushOutcome::Taken | PushOutcome::Dead => None,
         }
@@ -72,10 +80,10 @@ impl SessionContext {
     /// Pushes missed entries, as many as fit. They acknowledge the client's own sends among them.
     pub(super) fn push_catch_up(&self, room: RoomId, frames: Vec<CatchUpFrame>) -> SessionInput {
         self.gateway.counters.catch_up_pages.add(1);
-        let mut at = 0;
+        let (outbox, mut at) = (self.for_room(room).outbox, 0);
         let mut all = true;
         for frame in frames {
-            if self.push(&frame.frame) != PushOutcome::Taken {
+            if push(&*outbox, &frame.frame) != PushOutcome::Taken {
                 all = false;
                 break;
             }
@@ -87,8 +95,48 @@ impl SessionContext {
         SessionInput::CaughtUp { room, at, all }
     }
 
-    fn push(&self, frame: &ServerFrame) -> PushOutcome {
-        let bytes = Frames.encode(frame, self.outbox.encoding());
-        self.outbox.push(&[bytes], FrameClass::Stream)
+    /// The session as a room gets it.
+    pub(super) fn for_room(&self, room: RoomId) -> Session {
+        let view = self.view.as_ref().filter(|view| view.shows(room));
+        view.map_or_else(|| self.session.clone(), |view| view.session(&self.session))
     }
+
+    pub(super) fn change_view(&self, request: ViewRequest) -> Result<(), Refusal> {
+        let view = self.view.as_ref().ok_or_else(no_view)?;
+        if let Some(limit) = request.exceeded_limit() {
+            return Err(Refusal::new(ErrorCode::TooMany, limit));
+        }
+        view.change(request);
+        Ok(())
+    }
+
+    /// Returns the request for the room's stream, unless that `is_open`.
+    pub(super) fn open_in_view(&mut self, open: Open, is_open: bool) -> Result<Option<Open>, Refusal> {
+        let view = self.view.as_mut().ok_or_else(no_view)?;
+        let Some(messages) =
+            open.messages.filter(|messages| *messages <= MAX_MESSAGES && open.after.is_none())
+        else {
+            let rule =
+                format!("`messages` is at most {MAX_MESSAGES}; `thread` needs it, and `after` excludes it");
+            return Err(Refusal::new(ErrorCode::Invalid, rule));
+        };
+        if is_open && !view.shows(open.room) {
+            return Err(Refusal::new(ErrorCode::Conflict, "the room is already open for its entries"));
+        }
+        view.show(open, messages);
+        Ok((!is_open).then_some(Open { messages: None, thread: None, ..open }))
+    }
+}
+
+/// The session as the actors of users get it.
+pub(super) fn for_users(session: &Session, view: Option<&ViewHandle>, rights: Rights) -> Session {
+    view.map_or_else(|| one_room::for_users(session, rights.only_room()), |view| view.session(session))
+}
+
+fn push(outbox: &dyn Outbox, frame: &ServerFrame) -> PushOutcome {
+    outbox.push(&[Frames.encode(frame, outbox.encoding())], FrameClass::Stream)
+}
+
+fn no_view() -> Refusal {
+    Refusal::new(ErrorCode::Invalid, "this connection has no view: ask for one in `identify`")
 }

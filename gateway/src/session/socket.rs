@@ -108,6 +108,14 @@ impl SessionSocket {
 
     /// Writes what is pending, and looks for the next event.
     pub(super) fn poll(&mut self, context: &mut Context<'_>) -> Poll<SocketEvent> {
+        match self.poll_without_reading(context) {
+            Poll::Pending => self.poll_read(context),
+            event @ Poll::Ready(_) => event,
+        }
+    }
+
+    /// As [`Self::poll`], but what the client sends stays in the kernel's buffer.
+    pub(super) fn poll_without_reading(&mut self, context: &mut Context<'_>) -> Poll<SocketEvent> {
         // What an earlier poll has written says nothing about this one.
         self.progress.written = 0;
         if let Poll::Ready(event) = self.poll_signal(context) {
@@ -119,7 +127,7 @@ impl SessionSocket {
             let (written, done) = self.web.stream.poll_flush_outbox(context);
             self.progress = WriteProgress { written, is_blocked: done.is_pending() };
         }
-        self.poll_read(context)
+        Poll::Pending
     }
 
     /// Looks for the next event that does not come from the client.

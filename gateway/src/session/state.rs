@@ -15,7 +15,7 @@ mod tests;
 
 use std::{sync::Arc, time::Duration};
 
-use actors::{Notice, session::Refusal};
+use actors::{Notice, rooms::Seen, session::Refusal};
 use operations::credentials::{Identity, Rights};
 use protocol::{
     ClientFrame, CloseCode, DecodeError, DeviceId, ErrorCode, Millis, RoomId, Seq, ServerFrame, SessionId,
@@ -89,6 +89,7 @@ impl SessionState {
         match input {
             SessionInput::Welcomed(resume) => self.resume(resume),
             SessionInput::Frame(frame) => self.frame(now, frame),
+            SessionInput::OpenForView(open) => self.open(now, open),
             SessionInput::ControlFrame => self.control_frame(now),
             SessionInput::Notice(notice) => self.notice(now, notice),
             SessionInput::OpenRefused { room, refusal } => self.open_refused(now, room, refusal),
@@ -132,6 +133,11 @@ impl SessionState {
     /// Whether the room has admitted the session, which shows that the user is a member.
     pub(super) fn is_subscribed(&self, room: RoomId) -> bool {
         self.rooms.is_subscribed(room)
+    }
+
+    /// What the client has been given of a room, if it does not say what it has shown.
+    pub(super) fn seen_by_default(&self, room: RoomId) -> Seen {
+        if self.rooms.is_live(room) { Seen::All } else { Seen::Marked }
     }
 
     /// The rooms that the client reads from the log, each with its position.
@@ -200,7 +206,9 @@ impl SessionState {
 
     fn frame(&mut self, now: Now, frame: Result<ClientFrame, DecodeError>) -> Vec<SessionAction> {
         self.heard_at = now.uptime;
-        if let Err(wait) = self.frames.take(self.settings.frames, now.uptime) {
+        // Refusing such a send for now would reorder it. Their queue paces the client instead.
+        let is_paced = matches!(&frame, Ok(frame @ ClientFrame::Send(send)) if send.is_keyed && scopes::refusal(self.rights(), frame).is_none());
+        if !is_paced && let Err(wait) = self.frames.take(self.settings.frames, now.uptime) {
             return self.too_often(now, frame, wait);
         }
         match frame {
@@ -217,7 +225,12 @@ impl SessionState {
             ClientFrame::Identify(again) => {
                 refused(again.id, ErrorCode::Conflict, "already identified".into())
             }
+            ClientFrame::Open(open) if open.messages.is_some() || open.thread.is_some() => {
+                self.open_in_view(now, open)
+            }
             ClientFrame::Open(open) => self.open(now, open),
+            ClientFrame::View(request) => vec![SessionAction::ChangeView(request)],
+            ClientFrame::Send(send) if send.is_keyed => vec![SessionAction::QueueKeyedSend(Box::new(send))],
             ClientFrame::Close(close) => self.close(close),
             ClientFrame::Send(send) => vec![SessionAction::ForwardSend(Box::new(send))],
             ClientFrame::History(history) => self.history(now, history),
@@ -285,6 +298,8 @@ impl SessionState {
                 self.pending.reconnect();
                 Vec::new()
             }
+            // The view has taken it.
+            Notice::Changed(_) => Vec::new(),
             Notice::End(code) => vec![SessionAction::End(SocketEnd::Close(code))],
         }
     }

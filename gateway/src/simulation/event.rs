@@ -53,6 +53,8 @@ pub(super) enum Event {
     CutClient { who: usize, tells_server: bool },
     /// A device that opens no room connects again.
     CutWatcher { which: usize },
+    /// The user of such a device has the newest mentions kept new, also those that they have ticked off before, and ticks one off.
+    Tick { which: usize, room: usize },
     /// Nothing moves on a client's connection.
     StallClient { who: usize, time: Duration },
     /// A server ends at once, alone or with its machine, and is started again.
@@ -102,7 +104,7 @@ impl Event {
         let mut within = |from: u64, to: u64| Duration::from_millis(from + random.below(to - from));
         let (short, long) = (within(10, 2_000), within(1_000, 9_000));
         match random.below(1_000) {
-            0..780 => Self::Say {
+            0..770 => Self::Say {
                 who,
                 room,
                 kind: kind(random),
@@ -110,6 +112,7 @@ impl Event {
                 bytes: bytes(random),
                 extra: extra(random),
             },
+            770..780 => Self::Tick { which: who, room },
             780..880 => Self::Look { who, room, marks: random.percent(50) },
             880..885 => Self::CutWatcher { which: who },
             885..940 => Self::CutClient { who, tells_server: random.percent(70) },

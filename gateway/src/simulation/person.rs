@@ -221,7 +221,7 @@ impl Person {
         let target = target.filter(|_| kind != Kind::Message);
         let kind = if target.is_some() { kind } else { Kind::Message };
         let is_message = kind == Kind::Message;
-        let body = match (extra, &kind) {
+        let mut body = match (extra, &kind) {
             (Extra::Mention(user), Kind::Message | Kind::Reply) => {
                 json!({ "text": text, "mentions": { "users": [UserId::from_u128(user.into())] } })
             }
@@ -230,6 +230,7 @@ impl Person {
             (Extra::Unread, Kind::Message) => json!({ "text": text, "mark_read": false }),
             _ => json!({ "text": text }),
         };
+        body["shown"] = self.client.position(room).unwrap_or(0).into();
         let body = Body::new(&body).expect("a short object");
         if let Ok(message) = self.client.try_send(room, kind, target, body)
             && is_message
@@ -243,7 +244,7 @@ impl Person {
         let known = self.witness().known.get(&room).copied().unwrap_or(0);
         self.requests += 1;
         let frame = if marks {
-            ClientFrame::Read(Read { room, seq: known })
+            ClientFrame::Read(Read { room, seq: known, thread: None })
         } else {
             let from = Some(HistoryFrom::Before(known / 2 + 2));
             ClientFrame::History(History { id: self.requests, room, from, limit: Some(20) })

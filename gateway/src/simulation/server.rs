@@ -124,9 +124,18 @@ impl Server {
             rooms: actors.rooms.clone(),
             users: actors.users.clone(),
             identifier: Arc::new(Tokens),
+            operations: None,
+            view_sources: None,
             views: crate::RestViews {
                 problem: |_| unreachable!("there is no listener"),
                 profile: |_, _, _| unreachable!("nobody asks for authors"),
+                read_profile: |_| unreachable!("nobody has a view"),
+                room: |_, _| unreachable!("nobody has a view"),
+                inbox_item: |_| unreachable!("nobody has a view"),
+                thread: |_| unreachable!("nobody has a view"),
+                draft: |_, _| unreachable!("nobody has a view"),
+                scheduled: |_| unreachable!("nobody has a view"),
+                notifications: |_, _, _| unreachable!("nobody has a view"),
             },
             clock,
             random: ids,
@@ -146,6 +155,10 @@ impl Server {
     /// Whether a load balancer sends clients here.
     pub(super) fn is_ready(&self) -> bool {
         self.peer.stage() == Stage::Ready && self.peer.process.activity() == Activity::Runs
+    }
+
+    pub(super) fn users(&self) -> &actors::Users {
+        &self.gateway.users
     }
 
     /// How often a session had to catch up from the log.

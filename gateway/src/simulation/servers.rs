@@ -97,7 +97,7 @@ impl Servers {
         Some(server.connect())
     }
 
-    fn choose(&self) -> Option<Arc<Server>> {
+    pub(super) fn choose(&self) -> Option<Arc<Server>> {
         let mut all = self.all();
         all.retain(|server| server.peer.process.activity() != Activity::HasEnded);
         let mut state = self.state();

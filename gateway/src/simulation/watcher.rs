@@ -2,6 +2,7 @@
 
 use std::sync::{Arc, Mutex};
 
+use actors::{Clock, session::OwnChange};
 use client::{
     Client,
     observe::{Observed, Observer},
@@ -12,10 +13,17 @@ use rookery_test_support::{
     Random,
     attention::{Check, Event, Log, Times},
 };
-use store::{RoomLog, drivers::memory::MemoryStore};
+use store::{
+    RoomLog,
+    drivers::memory::MemoryStore,
+    rules::notifications::inbox::states::{self, Change, Skipped},
+};
 use tokio::time::Instant;
 
-use super::{person::settings, servers::Servers, world::ROOMS};
+use super::{person::settings, random::WallClock, servers::Servers, world::ROOMS};
+
+/// The newest entries of a room among which mentions are kept new.
+const KEPT_ENTRIES: Seq = 30;
 
 /// Writes events down, each with its time and the newest entry that its room had stored.
 #[derive(Clone)]
@@ -84,6 +92,30 @@ impl Watcher {
     /// Notes what the user does on another device, or what their list shows.
     pub(super) fn note(&self, event: Event) {
         self.notes.add(event);
+    }
+
+    /// What a request to change inbox states does, on any server that runs.
+    pub(super) async fn tick(&self, room: usize, servers: &Servers) {
+        let Some(server) = servers.choose().filter(|server| server.is_ready()) else { return };
+        let (id, asked_at) = (self.notes.rooms[room], self.notes.began.elapsed().as_micros() as u64);
+        let upto = self.notes.store.heads(&[id]).await.expect("the memory answers")[0];
+        let keep = Some(Skipped { after: upto.saturating_sub(KEPT_ENTRIES), upto, thread: None });
+        let Some(seq) = self.keep_new(room, Change { keep, ..Change::default() }).await.pop() else { return };
+        self.note(Event::Ticks { room, seq });
+        self.keep_new(room, Change { done: vec![seq], ..Change::default() }).await;
+        // As a request that arrives late.
+        self.keep_new(room, Change { keep, ..Change::default() }).await;
+        server.users().own_state_changed(self.user, OwnChange::Inbox(id));
+        self.note(Event::Changes { asked_at });
+    }
+
+    /// Changes the states of a room's items. Returns those that are kept new.
+    pub(super) async fn keep_new(&self, room: usize, change: Change) -> Vec<Seq> {
+        let Notes { store, rooms, .. } = &self.notes;
+        let now = WallClock::new(self.notes.began, 0).now();
+        let (items, _) =
+            states::change(&**store, self.user, rooms[room], &change, now).await.expect("the memory answers");
+        items.iter().filter(|item| item.is_unread).map(|item| item.entry.entry.seq).collect()
     }
 
     /// The promises that are broken for this device.

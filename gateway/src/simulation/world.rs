@@ -17,7 +17,7 @@ use protocol::{
 use rookery_test_support::{Random, attention};
 use store::{
     Accounts, Marks, RoomLog,
-    rules::reading::reader,
+    rules::{notifications::inbox::states::Change, reading::reader},
     traits::{
         accounts::{SignIn, TokenFamily},
         log::{DURABLE_INCARNATION, Row},
@@ -170,6 +170,7 @@ impl World {
                 }
             }
             Event::CutWatcher { which } => self.watchers[which % WATCHERS.len()].client.cut(),
+            Event::Tick { which, room } => self.watchers[which % WATCHERS.len()].tick(room, &servers).await,
             Event::Remove { who, room, how, away } => self.remove(who, room, how, away),
             Event::CutClient { who, tells_server } => {
                 let Some(connection) = self.people[who].connection() else { return };
@@ -348,6 +349,10 @@ impl World {
                     unread,
                     mentions,
                     last: last.map(|it| it.entry.seq),
+                });
+                watcher.note(attention::Event::Inbox {
+                    room,
+                    new: watcher.keep_new(room, Change::default()).await,
                 });
             }
             self.wrong.extend(watcher.check(&logs, &times));

@@ -189,7 +189,19 @@ async fn append_crowd(store: &dyn Store, room: Room) {
         .zip(joins.chain(reactions))
         .map(|(seq, (from, kind, target, body))| {
             let (writer, body) = (WriterId::default(), Some(Body::new(&body).unwrap()));
-            Row { seq, epoch, writer, n: 0, from, at: message.at, kind, target, body, counts: None }
+            Row {
+                seq,
+                epoch,
+                writer,
+                n: 0,
+                from,
+                at: message.at,
+                kind,
+                target,
+                body,
+                counts: None,
+                keeps_mark: false,
+            }
         })
         .peekable();
     while rows.peek().is_some() {

@@ -21,7 +21,15 @@ const HASH_KIB: u64 = 19 * 1024;
 const SLACK_KIB: u64 = 12 * 1024;
 
 fn open(room: RoomId) -> ClientFrame {
-    ClientFrame::Open(Open { id: 1, room, after: None, incarnation: None, check: None })
+    ClientFrame::Open(Open {
+        id: 1,
+        room,
+        after: None,
+        incarnation: None,
+        check: None,
+        messages: None,
+        thread: None,
+    })
 }
 
 fn admin(server: &Server, arguments: &[&str]) -> Vec<Value> {

@@ -1,7 +1,7 @@
 //! The real program, seen from outside: by its clients, its operators and its attackers.
 //!
 //! * [`crash`]: killed at random moments under load, it loses, doubles and reorders nothing that was acknowledged;
-//! * [`sends`]: what writer ids and counters mean;
+//! * [`sends`]: what writer ids and counters mean; [`view`]: the items that the server keeps current for a client;
 //! * [`costs`]: requests to the database for what a web client does;
 //! * [`overload`]: the order in which a server sheds load;
 //! * [`stopped`]: a client that reads nothing while 100 MB pass;
@@ -77,4 +77,5 @@ mod support;
 #[cfg(feature = "terminal")]
 mod terminal;
 mod traces;
+mod view;
 mod webhooks;

@@ -39,6 +39,8 @@ fn message(room: RoomId, n: u64) -> ClientFrame {
         target: None,
         body,
         traceparent: None,
+        seen: None,
+        is_keyed: false,
     })
 }
 

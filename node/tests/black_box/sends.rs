@@ -54,7 +54,17 @@ impl SendTest {
 
     fn with_body(&self, n: u64, body: Body) -> ClientFrame {
         let (room, writer, kind) = (self.room, WRITER, Kind::Message);
-        ClientFrame::Send(Send { room, writer, n, kind, target: None, body, traceparent: None })
+        ClientFrame::Send(Send {
+            room,
+            writer,
+            n,
+            kind,
+            target: None,
+            body,
+            traceparent: None,
+            seen: None,
+            is_keyed: false,
+        })
     }
 
     async fn ask(&self, socket: &mut Socket, send: &ClientFrame) -> Result<Ack, Box<Refused>> {
@@ -151,6 +161,8 @@ async fn a_refused_message_does_not_use_up_its_counter() {
         target: Some(4_000),
         body: Body::text("to nothing").unwrap(),
         traceparent: None,
+        seen: None,
+        is_keyed: false,
     });
     let refused = test.ask(&mut socket, &to_nothing).await.unwrap_err();
     assert!(refused.definite, "{refused:?}");
@@ -274,7 +286,17 @@ async fn only_requests_without_a_writer_get_a_mark_that_expires() {
     let request = |writer| json!({ "kind": "message", "body": body, "writer": writer, "n": 1 });
     let frame = |writer, n| {
         let (kind, body) = (Kind::Message, Body::text(CANARY).unwrap());
-        ClientFrame::Send(Send { room, writer, n, kind, target: None, body, traceparent: None })
+        ClientFrame::Send(Send {
+            room,
+            writer,
+            n,
+            kind,
+            target: None,
+            body,
+            traceparent: None,
+            seen: None,
+            is_keyed: false,
+        })
     };
     create(alice, &path, json!({ "kind": "message", "body": body })).await;
     let hook = create_hook(alice, room).await;

@@ -186,8 +186,17 @@ impl SlowReaderTest {
             self.said += 1;
             let body = Body::text(&format!("{:0>TEXT_CHARS$}", self.said)).unwrap();
             let (room, kind) = (self.room, Kind::Message);
-            let send =
-                Send { room, writer: WRITER, n: self.said, kind, target: None, body, traceparent: None };
+            let send = Send {
+                room,
+                writer: WRITER,
+                n: self.said,
+                kind,
+                target: None,
+                body,
+                traceparent: None,
+                seen: None,
+                is_keyed: false,
+            };
             self.alice.send(&ClientFrame::Send(send)).await.unwrap();
         }
         let (upto, last) = (self.head() + BATCH as Seq, self.said);

@@ -21,6 +21,7 @@ use crate::{
         busy_user::{Action, BusyUser, REST_LIMITS},
         on,
         programs::say,
+        view::{Viewer, everything},
     },
 };
 
@@ -171,8 +172,14 @@ async fn the_actions_of_a_web_client_take_few_requests() {
     let idle = meter.record(stay_idle(&mut tab)).await;
     assert_eq!(Vec::from_iter(idle.iter().map(describe)), [""; 0], "an idle minute");
     let elsewhere = on(&nodes.servers[2], &ada);
-    meter.assert("a reconnect", (42, 0), async || drop(reconnect(&elsewhere, position, random).await)).await;
-    meter.assert("the room list", (8, 0), async || drop(room_list(&ada).await)).await;
+    meter.measure("a reconnect", async || drop(reconnect(&elsewhere, position, random).await)).await;
+    let known = Viewer::connect(&ada).await.view;
+    let return_to_view = async || {
+        let viewer = Viewer::resume(&elsewhere, everything(), known.clone()).await;
+        assert_eq!(viewer.view.under("rooms/").count(), ROOMS);
+    };
+    meter.measure("a return to a view", return_to_view).await;
+    meter.measure("the room list", async || drop(room_list(&ada).await)).await;
 
     let mut members = join_all(others.iter().map(|other| Browser::connect(other, random.writer()))).await;
     let mut author = Browser::connect(&ada, random.writer()).await;

@@ -1,7 +1,7 @@
 //! Three nodes of the real program beside one database, while one of them fails, stops or is replaced.
 //!
 //! * [`nodes`]: a cluster, and [`workload`]: clients that use all of it, and the check of what they saw;
-//! * [`ordering`]: nothing fails;
+//! * [`ordering`]: nothing fails; [`view`]: the items that servers keep current for clients;
 //! * [`failover`]: a node is killed or suspended;
 //! * [`partitions`]: two nodes can't reach each other; [`recovery`]: most nodes are gone for good;
 //! * [`clocks`]: the clock of a node is far ahead;
@@ -64,4 +64,5 @@ mod traces;
 mod unread;
 mod untrusted_nodes;
 mod upgrade;
+mod view;
 mod workload;

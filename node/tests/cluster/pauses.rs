@@ -65,7 +65,17 @@ impl Author {
     fn next(&self, kind: Kind, target: Option<Seq>) -> ClientFrame {
         let body = Body::text(CANARY).unwrap();
         let (room, writer, n) = (self.room, self.writer, self.sent + 1);
-        ClientFrame::Send(Send { room, writer, n, kind, target, body, traceparent: None })
+        ClientFrame::Send(Send {
+            room,
+            writer,
+            n,
+            kind,
+            target,
+            body,
+            traceparent: None,
+            seen: None,
+            is_keyed: false,
+        })
     }
 
     /// Waits for the answer to the next message. `false` if the connection ends first.
@@ -109,7 +119,15 @@ async fn ready(server: &Server) {
 }
 
 fn open(room: RoomId) -> ClientFrame {
-    ClientFrame::Open(Open { id: 1, room, after: Some(0), incarnation: None, check: None })
+    ClientFrame::Open(Open {
+        id: 1,
+        room,
+        after: Some(0),
+        incarnation: None,
+        check: None,
+        messages: None,
+        thread: None,
+    })
 }
 
 /// Whether the room was opened, or why not. `None` if the connection ended or the room was not available.

@@ -4,6 +4,7 @@
 //! * [`clients`]: its users: clients that reconnect by themselves, and bare sockets; [`keys`]: their devices with keys;
 //! * [`administrators`]: administrators of the server; [`sign_in`]: an identity provider, and an authenticator app;
 //! * [`browser`]: the requests and frames of the web client; [`busy_user`]: a user with many rooms and threads;
+//! * [`view`]: a client that shows a view, and what has to hold for it;
 //! * [`uploads`]: files over connections that break; [`imports`]: archives, and what users see of them;
 //! * [`programs`]: bots, webhooks and their receivers;
 //! * [`release`]: released servers; [`manual`]: the commands of the manual;
@@ -21,6 +22,7 @@ mod release;
 mod server;
 pub(crate) mod sign_in;
 pub(crate) mod uploads;
+pub(crate) mod view;
 mod wall_clock;
 pub(crate) mod windows_text;
 

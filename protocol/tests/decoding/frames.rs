@@ -110,6 +110,7 @@ fn identify() -> impl Strategy<Value = ClientFrame> {
                     id,
                     token,
                     ticket,
+                    view: None,
                     client,
                     resume,
                     changes,
@@ -125,7 +126,17 @@ fn identify() -> impl Strategy<Value = ClientFrame> {
 fn send() -> impl Strategy<Value = ClientFrame> {
     (room(), writer(), counter(), kind(), maybe_counter(), body(), option::of(words())).prop_map(
         |(room, writer, n, kind, target, body, traceparent)| {
-            ClientFrame::Send(client::Send { room, writer, n, kind, target, body, traceparent })
+            ClientFrame::Send(client::Send {
+                room,
+                writer,
+                n,
+                kind,
+                target,
+                body,
+                traceparent,
+                seen: None,
+                is_keyed: false,
+            })
         },
     )
 }
@@ -143,7 +154,15 @@ fn watch() -> impl Strategy<Value = client::Watch> {
 
 pub(crate) fn client_frame() -> impl Strategy<Value = ClientFrame> {
     let open = (counter(), room(), maybe_counter(), option::of(incarnation()), maybe_counter()).prop_map(
-        |(id, room, after, incarnation, check)| client::Open { id, room, after, incarnation, check },
+        |(id, room, after, incarnation, check)| client::Open {
+            id,
+            room,
+            after,
+            incarnation,
+            check,
+            messages: None,
+            thread: None,
+        },
     );
     prop_oneof![
         identify(),
@@ -151,7 +170,11 @@ pub(crate) fn client_frame() -> impl Strategy<Value = ClientFrame> {
         (counter(), room()).prop_map(|(id, room)| ClientFrame::Close(client::Close { id, room })),
         send(),
         history(),
-        (room(), counter()).prop_map(|(room, seq)| ClientFrame::Read(client::Read { room, seq })),
+        (room(), counter()).prop_map(|(room, seq)| ClientFrame::Read(client::Read {
+            room,
+            seq,
+            thread: None
+        })),
         room().prop_map(|room| ClientFrame::Typing(client::Typing { room })),
         watch().prop_map(ClientFrame::Watch),
         watch().prop_map(ClientFrame::Unwatch),
@@ -204,6 +227,7 @@ fn welcome() -> impl Strategy<Value = ServerFrame> {
                 heartbeat_ms,
                 limits,
                 rates: None,
+                view: false,
             })
         },
     )
@@ -237,8 +261,9 @@ fn refused() -> impl Strategy<Value = ServerFrame> {
 }
 
 fn room_frame() -> impl Strategy<Value = ServerFrame> {
-    let head = (room(), counter(), counter(), counter())
-        .prop_map(|(room, head, unread, mentions)| server::Head { room, head, unread, mentions });
+    let head = (room(), counter(), counter(), counter()).prop_map(|(room, head, unread, mentions)| {
+        server::Head { room, head, unread, mentions, read_seq: None }
+    });
     let thread = (room(), counter(), option::of(counter()), option::of(counter()))
         .prop_map(|(room, root, head, read)| server::ThreadHead { room, root, head, read });
     prop_oneof![
@@ -311,7 +336,7 @@ fn session_frame() -> impl Strategy<Value = ServerFrame> {
 fn news_frame() -> impl Strategy<Value = ServerFrame> {
     prop_oneof![
         (collection::vec(user(), 0..4), any::<bool>()).prop_map(|(profiles, preferences)| {
-            ServerFrame::Changed(server::Changed { profiles, preferences })
+            ServerFrame::Changed(server::Changed { profiles, preferences, all: false })
         }),
         (room(), entries()).prop_map(|(room, entries)| ServerFrame::Latest(server::Latest { room, entries })),
         (counter(), counter(), counter(), counter()).prop_map(|(rooms, unread_rooms, unread, mentions)| {

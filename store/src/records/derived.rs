@@ -170,15 +170,16 @@ impl Mention {
     /// Those of a row.
     pub fn of(row: &Row) -> Vec<Self> {
         let body = row.body.as_ref().filter(|_| row.is_counted());
-        body.map(|body| Self::in_message(row.seq, row.from, &row.kind, body)).unwrap_or_default()
+        body.map(|body| Self::in_message(row.seq, row.from, &row.kind, body, row.keeps_mark))
+            .unwrap_or_default()
     }
 
-    /// Those of a message that its room's totals count.
-    pub fn in_message(seq: Seq, author: UserId, kind: &Kind, body: &Body) -> Vec<Self> {
+    /// Those of a message that its room's totals count. `keeps_mark` is that of its [`Row`].
+    pub fn in_message(seq: Seq, author: UserId, kind: &Kind, body: &Body, keeps_mark: bool) -> Vec<Self> {
         let mentions = Mentions::of(kind, body).unwrap_or_default();
         let own = Self { user: author, seq, concern: Concern::Author { mentions_room: mentions.room } };
         let by_name = mentions.by_name(author).map(|user| Self::by_name(user, seq));
-        by_name.chain(keeps_read_mark(body).then_some(own)).collect()
+        by_name.chain((keeps_mark || keeps_read_mark(body)).then_some(own)).collect()
     }
 }
 
@@ -223,7 +224,8 @@ impl Participants {
         let ThreadEntry { root, seq } = ThreadEntry::of(row).filter(|_| !row.is_imported())?;
         let body = row.body.as_ref()?;
         let mentioned = Mentions::of(&row.kind, body).unwrap_or_default().users;
-        Some(Self { root, seq, at: row.at, author: row.from, mentioned, marks_read: !keeps_read_mark(body) })
+        let marks_read = !row.keeps_mark && !keeps_read_mark(body);
+        Some(Self { root, seq, at: row.at, author: row.from, mentioned, marks_read })
     }
 }
 

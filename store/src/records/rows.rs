@@ -31,10 +31,12 @@ pub struct Row {
     pub body: Option<Body>,
     /// The messages in the log up to this entry. `None` before they are appended, and in rows of release `d61934f`.
     pub counts: Option<MessageCounts>,
+    /// Whether the message leaves its author's read mark where it is, because the author had not been shown an earlier one.
+    pub keeps_mark: bool,
 }
 
 impl Row {
-    /// CRC-32 (IEEE) over all fields but the counts. Stored with the row and checked at each read.
+    /// CRC-32 (IEEE) over all fields but `counts` and `keeps_mark`. Stored with the row and checked at each read.
     pub fn checksum(&self) -> u32 {
         let mut crc = crc32fast::Hasher::new();
         for number in [self.seq, self.epoch, self.n, self.at, self.target.unwrap_or(0)] {
@@ -120,8 +122,8 @@ impl Row {
     /// they were. An erased row moves none either: it may have been in a thread, or have had `"mark_read": false`.
     pub fn author_mark(&self) -> Option<AuthorMark> {
         let is_known = self.counts.is_some() && self.body.is_some();
-        (is_known && !self.is_imported() && marks_read(&self.kind, self.target, self.body.as_ref()))
-            .then_some(AuthorMark { user: self.from, seq: self.seq })
+        let reads = !self.keeps_mark && marks_read(&self.kind, self.target, self.body.as_ref());
+        (is_known && !self.is_imported() && reads).then_some(AuthorMark { user: self.from, seq: self.seq })
     }
 
     /// The deletion that this row describes, if it is one.
@@ -181,7 +183,7 @@ impl WriterMark {
     }
 }
 
-/// The newest message of a user in a room. Whoever sends a message has read the room up to it.
+/// The newest message of a user in a room. Whoever sends a message has read the room up to it, unless the message keeps the mark.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct AuthorMark {
     /// The author.

@@ -72,6 +72,7 @@ pub(crate) fn row(
         target: None,
         body: Some(Body::from_stored(body.to_owned()).expect("JSON")),
         counts: None,
+        keeps_mark: false,
     }
 }
 

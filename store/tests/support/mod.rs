@@ -49,6 +49,7 @@ pub(crate) fn message(seq: Seq, epoch: u64, n: u64) -> Row {
         target: None,
         body: Some(Body::text(&format!("message {n}")).expect("short")),
         counts: None,
+        keeps_mark: false,
     }
 }
 

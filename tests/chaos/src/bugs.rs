@@ -41,7 +41,7 @@ const fn together(bug: &'static str, promise: &'static str, fault: &'static str)
 }
 
 /// What the simulation of `gateway/src/simulation.rs` does not find, and some that it does.
-const CASES: [Case; 13] = [
+const CASES: [Case; 16] = [
     alone("skipped-entry", "gaps-named"),
     alone("stored-refusal", "nothing-invented"),
     alone("kept-member", "removed-members"),
@@ -52,6 +52,9 @@ const CASES: [Case; 13] = [
     alone("dropped-mention", "stays-new"),
     alone("late-counts", "first-counts"),
     Case { minutes: "0.3", fault: "pause", ..alone("untold-mark", "marks-announced") },
+    alone("unseen-read", "reads-only-shown"),
+    Case { minutes: "0.3", ..alone("revived-tick", "ticks-final") },
+    Case { minutes: "0.3", fault: "pause", ..alone("untold-change", "changes-announced") },
     together("ignored-fence", "one-order", "pause"),
     // An owner notices at its next append that it was replaced, so this needs quiet rooms.
     Case { rate: "6", minutes: "0.7", ..together("stale-answer", "read-your-writes", "isolate") },

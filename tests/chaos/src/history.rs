@@ -112,6 +112,8 @@ pub enum ClientEvent {
     Acked { room: usize, writer: WriterId, n: u64, seq: Seq, at: Millis },
     /// A message, once its outcome is final or the run has ended.
     Message(SentMessage),
+    /// Where a message with a key was stored. These events are in the order in which the messages were sent.
+    Keyed { room: usize, seq: Seq },
     /// The server reports the user's read mark.
     ReadMark { room: usize, seq: Seq },
     /// What a client with no open room is told, or its user does.

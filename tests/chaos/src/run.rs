@@ -16,6 +16,7 @@ use tokio::{
 };
 
 use crate::{
+    check::invariant::Invariant,
     check::{History, check},
     cluster::{Cluster, Options},
     faults::{Fault, Planned},
@@ -118,6 +119,11 @@ pub async fn run(plan: Plan) -> Result<Report> {
     left_out.iter().for_each(|missing| say(&format!("left out: {missing}")));
     let mut recording = Recording::start(seed, version_of(&options.program)?, folder)?;
     recording.run.left_out = left_out;
+    // In the rooms that a server of the last release owns, every message moves its author's read mark.
+    recording
+        .run
+        .unchecked
+        .extend(options.released.as_ref().map(|_| Invariant::ReadsOnlyShown.name().to_owned()));
     let operations = recording.operations.clone();
 
     say("starting the database and the servers");

@@ -7,7 +7,7 @@
 //! * [`participant`]: a client with its connection, which can be slow, cut or offline;
 //! * [`messages`]: messages, replies, edits and deletions, at times that no answer delays;
 //! * [`members`]: users are removed from rooms and join again;
-//! * [`posts`]: messages through REST;
+//! * [`posts`]: messages through REST; [`keyed`]: messages with keys;
 //! * [`watchers`]: users who have no room open, and see what is unread;
 //! * [`long_room`]: messages that retention could delete;
 //! * [`shop`]: a backend's repeated calls, and erasures that the job queue has to finish;
@@ -19,6 +19,7 @@
 mod account;
 pub(crate) mod assistant;
 pub(crate) mod crowd;
+mod keyed;
 mod long_room;
 mod members;
 mod messages;
@@ -51,6 +52,8 @@ use crate::{
 const PREPARATION: Duration = Duration::from_secs(60);
 /// Watchers that create their accounts and join rooms at the same time.
 const PREPARED_AT_ONCE: usize = 16;
+/// So many of the watchers also send messages.
+const KEYED_SENDERS: usize = 2;
 
 /// How much happens.
 #[derive(Debug, Clone)]
@@ -154,6 +157,13 @@ impl Workload {
         let watchers: Vec<_> = stream::iter(watchers).buffered(PREPARED_AT_ONCE).try_collect().await?;
         let (watching, watching_recorders): (Vec<_>, Vec<_>) = watchers.into_iter().unzip();
         recorders.extend(watching_recorders.into_iter().flatten());
+        let mut keyed_senders = Vec::new();
+        for (number, watcher) in watching.iter().take(KEYED_SENDERS).enumerate() {
+            let (info, recorder) = history_of(format!("keyed-{number}"), &watcher.account)?;
+            recorders.push((info, recorder.clone()));
+            let account = watcher.account.another(access).await?;
+            keyed_senders.push(keyed::KeyedSender::new(account, Arc::clone(&rooms), recorder, random));
+        }
         let participants = Arc::new(participants);
         let everybody = async {
             for participant in participants.iter() {
@@ -181,6 +191,9 @@ impl Workload {
             over.clone(),
         ));
         tasks.spawn(poster.run(over.clone()));
+        for sender in keyed_senders {
+            tasks.spawn(sender.run(over.clone()));
+        }
         for watcher in &watching {
             tasks.spawn(Arc::clone(watcher).run(random.fork(), calm.clone()));
         }
@@ -234,7 +247,9 @@ impl Workload {
     /// # Errors
     /// When a log can't be read or written.
     pub async fn write_logs(&self, path: &Path) -> Result<()> {
-        settle::write_logs(&self.participants, &self.rooms, path).await
+        let senders =
+            Vec::from_iter(self.watching.iter().take(KEYED_SENDERS).map(|watcher| &watcher.account));
+        settle::write_logs(&self.participants, &senders, &self.rooms, path).await
     }
 
     /// Writes the rest of the history.

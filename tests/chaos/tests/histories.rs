@@ -67,15 +67,19 @@ fn sent(entry: &Entry) -> SentMessage {
     }
 }
 
-/// Carol is mentioned twice, and one of these messages is deleted. Her read mark then skips the other.
+/// Carol is mentioned twice, and one of these messages is deleted. Her read mark then skips the other, and her own message does not
+/// read the third. She ticks off the deleted one.
 fn closed_room() -> (Vec<StoredEntry>, Vec<ClientEvent>) {
     let mention = || json!({ "text": "Carol?", "mentions": { "users": [CAROL] } });
+    let mut carols_own = stored(6, 1, Kind::Message, None, None, json!({ "text": "Late", "shown": 2 }));
+    carols_own.entry.from = CAROL;
     let entries = [
         stored(1, 1, Kind::Membership, None, None, json!({ "user": CAROL, "change": "joined" })),
         stored(2, 1, Kind::Message, None, None, mention()),
         stored(3, 1, Kind::Message, None, None, mention()),
         stored(4, 1, Kind::Deletion, Some(3), None, json!({})),
         stored(5, 1, Kind::Message, None, None, mention()),
+        carols_own,
     ];
     let room = 1;
     let events = [
@@ -85,8 +89,12 @@ fn closed_room() -> (Vec<StoredEntry>, Vec<ClientEvent>) {
         Event::Reads { room, seq: 2 },
         Event::Mark { room, seq: 2, unread: 1, mentions: 1 },
         Event::Preview { room, entries: vec![(5, Some("Carol?".into()))] },
-        Event::Count { room, head: 5, unread: 1, mentions: 1 },
-        Event::Listed { room, head: 5, mark: 2, unread: 1, mentions: 1, last: Some(5) },
+        Event::Count { room, head: 6, unread: 1, mentions: 1 },
+        Event::Listed { room, head: 6, mark: 2, unread: 1, mentions: 1, last: Some(6) },
+        Event::Inbox { room, new: vec![2] },
+        Event::Ticks { room, seq: 3 },
+        Event::Changes { asked_at: 10 * SECOND },
+        Event::Changed,
         Event::Inbox { room, new: vec![2] },
     ];
     (entries.map(|entry| StoredEntry { room, ..entry }).into(), events.map(ClientEvent::Attention).into())
@@ -313,13 +321,23 @@ fn a_history_that_breaks_a_promise_is_rejected_for_it() {
         (Invariant::Unread, |run| {
             run.carols(5, Event::Preview { room: 1, entries: vec![(5, Some("Dave?".into()))] })
         }),
-        (Invariant::Unread, |run| run.carols(6, Event::Count { room: 1, head: 5, unread: 2, mentions: 2 })),
+        (Invariant::Unread, |run| run.carols(6, Event::Count { room: 1, head: 6, unread: 2, mentions: 2 })),
         // A mention is not counted; a skipped one is done; the mark moves by itself.
-        (Invariant::StaysNew, |run| run.carols(6, Event::Count { room: 1, head: 5, unread: 1, mentions: 0 })),
+        (Invariant::StaysNew, |run| run.carols(6, Event::Count { room: 1, head: 6, unread: 1, mentions: 0 })),
         (Invariant::StaysNew, |run| run.carols(8, Event::Inbox { room: 1, new: Vec::new() })),
         (Invariant::StaysNew, |run| _ = run.carol.remove(3)),
         (Invariant::FirstCounts, |run| run.carol[1..].iter_mut().for_each(|At(at, _)| *at += 12 * SECOND)),
         (Invariant::MarksAnnounced, |run| _ = run.carol.remove(4)),
+        (Invariant::ReadsOnlyShown, |run| {
+            run.carols(6, Event::Mark { room: 1, seq: 6, unread: 0, mentions: 0 })
+        }),
+        (Invariant::TicksFinal, |run| run.carols(12, Event::Inbox { room: 1, new: vec![2, 3] })),
+        (Invariant::ChangesAnnounced, |run| {
+            run.carol[11..].iter_mut().for_each(|At(at, _)| *at += 15 * SECOND)
+        }),
+        (Invariant::SenderOrder, |run| {
+            run.alice.extend([2, 1].map(|seq| At(90 * SECOND, ClientEvent::Keyed { room: 0, seq })))
+        }),
         (Invariant::Removed, |run| {
             run.bob.retain(|At(_, event)| !matches!(event, ClientEvent::Rejoins { .. }))
         }),

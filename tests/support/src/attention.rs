@@ -44,6 +44,10 @@ pub enum Event {
     Ticks { room: usize, seq: Seq },
     /// The user asks that the mentions up to this entry no longer stay new.
     Clears { room: usize, upto: Seq },
+    /// The server has confirmed a change of the user's own state, which the user has asked for at this time.
+    Changes { asked_at: u64 },
+    /// A `changed` frame about the user's own state.
+    Changed,
     /// At the end: the room in the user's list, with its last message.
     Listed { room: usize, head: Seq, mark: Seq, unread: u64, mentions: u64, last: Option<Seq> },
     /// At the end: the room's inbox items that are kept new.
@@ -53,11 +57,12 @@ pub enum Event {
 impl Event {
     /// The events in a frame. `index` gives the index of a room of the run.
     pub fn in_frame(frame: &ServerFrame, index: impl Fn(RoomId) -> Option<usize>) -> Vec<Self> {
-        let count = |&Head { room, head, unread, mentions }| {
+        let count = |&Head { room, head, unread, mentions, .. }| {
             Some(Self::Count { room: index(room)?, head, unread, mentions })
         };
         match *frame {
             ServerFrame::Welcome(_) => vec![Self::Connected],
+            ServerFrame::Changed(ref changed) if changed.preferences => vec![Self::Changed],
             ServerFrame::Heads(ref heads) => heads.rooms.iter().filter_map(count).collect(),
             ServerFrame::ReadMark(ReadMark { room, seq, unread, mentions }) => {
                 Vec::from_iter(index(room).map(|room| Self::Mark { room, seq, unread, mentions }))
@@ -82,6 +87,12 @@ pub enum Promise {
     FirstCounts,
     /// `marks-announced`
     MarksAnnounced,
+    /// `reads-only-shown`
+    ReadsOnlyShown,
+    /// `ticks-final`
+    TicksFinal,
+    /// `changes-announced`
+    ChangesAnnounced,
     /// `removed-members`
     Removed,
 }
@@ -126,6 +137,7 @@ pub struct Check<'a> {
     logs: Vec<&'a Log>,
     times: &'a Times,
     connected_at: Option<u64>,
+    changes: Changes,
     actions: Vec<Actions>,
     shown: Vec<Shown>,
     /// How much was compared for each promise.
@@ -141,6 +153,16 @@ struct Actions {
     kept: Vec<(Seq, Seq)>,
     ticked: BTreeSet<Seq>,
     cleared: Seq,
+}
+
+/// What the present connection was told of its user's own changes.
+#[derive(Default)]
+struct Changes {
+    /// When it got its first counts. From then on, changes have to be announced.
+    since: Option<u64>,
+    announced_at: u64,
+    /// When the oldest change was confirmed that is not announced yet.
+    waiting_since: Option<u64>,
 }
 
 /// What the present connection was told of a room.
@@ -163,6 +185,7 @@ impl<'a> Check<'a> {
             logs,
             times,
             connected_at: None,
+            changes: Changes::default(),
             actions,
             shown,
             checked: BTreeMap::new(),
@@ -180,9 +203,22 @@ impl<'a> Check<'a> {
                 let waiting =
                     Vec::from_iter((0..self.logs.len()).filter(|room| self.shown[*room].head.is_none()));
                 waiting.into_iter().for_each(|room| self.check_first_count(at, room));
-                self.connected_at = None;
+                self.check_announcement(at);
+                (self.connected_at, self.changes) = (None, Changes::default());
+            }
+            Event::Changes { asked_at } if self.changes.since.is_some_and(|since| since < asked_at) => {
+                self.changes.waiting_since.get_or_insert(at);
+                if self.changes.announced_at >= asked_at {
+                    self.check_announcement(at);
+                }
+            }
+            Event::Changes { .. } => {}
+            Event::Changed => {
+                self.check_announcement(at);
+                self.changes.announced_at = at;
             }
             Event::Count { room, head, unread, mentions } => {
+                self.changes.since.get_or_insert(at);
                 self.count(at, room, stored, head, (unread, mentions))
             }
             Event::Mark { room, seq, unread, mentions } => {
@@ -196,6 +232,7 @@ impl<'a> Check<'a> {
             Event::Ticks { room, seq } => _ = self.actions[room].ticked.insert(seq),
             Event::Clears { room, upto } => self.actions[room].cleared = self.actions[room].cleared.max(upto),
             Event::Listed { room, head, mark, unread, mentions, last } => {
+                self.check_announcement(at);
                 self.listed(at, room, (head, last), mark, (unread, mentions))
             }
             Event::Inbox { room, ref new } => self.inbox(at, room, new),
@@ -219,6 +256,18 @@ impl<'a> Check<'a> {
         at >= self.times.calm_from + CURRENT_WITHIN
     }
 
+    /// Ends the wait for an announcement.
+    fn check_announcement(&mut self, at: u64) {
+        let Some(since) = self.changes.waiting_since.take() else { return };
+        let waited = self.times.without_faults(since, at);
+        self.expect(waited < CURRENT_WITHIN, Promise::ChangesAnnounced, at, 0, || {
+            format!(
+                "a change of the user's own state was not announced for {} ms without a fault",
+                waited / 1_000
+            )
+        });
+    }
+
     fn check_first_count(&mut self, at: u64, room: usize) {
         let facts = self.logs[room].user(self.user);
         let Some(since) = self.connected_at.filter(|_| facts.last_join > 0 && facts.absences.is_empty())
@@ -236,15 +285,16 @@ impl<'a> Check<'a> {
         if shown.head.is_none() {
             self.check_first_count(at, room);
         }
-        let (user, is_calm) = (self.user, self.is_calm(at));
+        let (user, is_calm, ticked) = (self.user, self.is_calm(at), &self.actions[room].ticked.clone());
         let allows = |mark: Seq| {
-            let [unread, mentions] = log.allowed(user, mark, &(head..=head), is_calm);
+            let [unread, mentions] = log.allowed(user, ticked, mark, &(head..=head), is_calm);
             unread.contains(&counts.0) && mentions.contains(&counts.1)
         };
         let marks = Vec::from_iter(self.marks(room, stored).filter(|mark| *mark >= shown.mark));
         let follows = head <= stored.min(log.head()) && marks.iter().rev().copied().any(allows);
         self.expect(follows, Promise::Counts, at, room, || {
-            let allowed = marks.iter().map(|mark| (mark, log.allowed(user, *mark, &(head..=head), is_calm)));
+            let allowed =
+                marks.iter().map(|mark| (mark, log.allowed(user, ticked, *mark, &(head..=head), is_calm)));
             format!(
                 "the counts {counts:?} up to {head} are not among {:?}, after {shown:?}",
                 Vec::from_iter(allowed)
@@ -266,7 +316,7 @@ impl<'a> Check<'a> {
         let (log, shown) = (self.logs[room], self.shown[room]);
         self.check_cause(at, room, stored, mark);
         let heads = shown.head.unwrap_or(0)..=stored.min(log.head());
-        let [unread, mentions] = log.allowed(self.user, mark, &heads, false);
+        let [unread, mentions] = log.allowed(self.user, &self.actions[room].ticked, mark, &heads, false);
         self.expect(
             unread.contains(&counts.0) && mentions.contains(&counts.1),
             Promise::Counts,
@@ -283,6 +333,21 @@ impl<'a> Check<'a> {
         self.expect(is_caused, Promise::StaysNew, at, room, || {
             format!("the user has done nothing that moves the mark to {mark}")
         });
+        let (log, reads) = (self.logs[room], &self.actions[room].reads);
+        if reads.contains(&mark) {
+            return;
+        }
+        // The highest mark that the user may have had before, by their reads and by messages that skip nothing.
+        let own = log.user(self.user).marks.iter().take_while(|seq| **seq < mark);
+        let read_before = |seq: Seq| reads.range(..seq).next_back().copied().unwrap_or(0);
+        let skips = |seq: Seq, earlier: Seq| log.skipped_by(self.user, seq, earlier.max(read_before(seq)));
+        let skipped =
+            skips(mark, own.fold(0, |earlier, seq| if skips(*seq, earlier) == 0 { *seq } else { earlier }));
+        if !log.user(self.user).shown.is_empty() {
+            self.expect(skipped == 0, Promise::ReadsOnlyShown, at, room, || {
+                format!("the user's message {mark} has read {skipped} messages that they had not been shown")
+            });
+        }
     }
 
     fn preview(&mut self, at: u64, room: usize, stored: Seq, seq: Seq, text: Option<&str>) {
@@ -308,7 +373,7 @@ impl<'a> Check<'a> {
     fn listed(&mut self, at: u64, room: usize, end: (Seq, Option<Seq>), mark: Seq, counts: (u64, u64)) {
         let (log, shown) = (self.logs[room], self.shown[room]);
         self.check_cause(at, room, Seq::MAX, mark);
-        let (unread, mentions) = log.news(self.user, mark, log.head());
+        let (unread, mentions) = log.news(self.user, &self.actions[room].ticked, mark, log.head());
         let (right_end, mentions) = ((log.head(), log.messages.last().copied()), mentions.len() as u64);
         self.expect((end, counts) == (right_end, (unread, mentions)), Promise::Counts, at, room, || {
             format!(
@@ -337,16 +402,17 @@ impl<'a> Check<'a> {
 
     fn inbox(&mut self, at: u64, room: usize, new: &[Seq]) {
         let Actions { kept, ticked, cleared, .. } = &self.actions[room];
-        let mentions = kept.iter().flat_map(|(after, upto)| self.logs[room].news(self.user, *after, *upto).1);
-        let mentions = BTreeSet::from_iter(mentions.filter(|seq| seq > cleared));
-        let wrong = mentions
-            .iter()
-            .rev()
-            .take(LISTED_MENTIONS)
-            .find(|seq| new.contains(seq) == ticked.contains(seq))
-            .copied();
-        self.expect(wrong.is_none(), Promise::StaysNew, at, room, || {
-            format!("the mention {wrong:?} is in the wrong state")
+        let news = |(after, upto): &(Seq, Seq)| self.logs[room].news(self.user, ticked, *after, *upto).1;
+        let mentions = BTreeSet::from_iter(kept.iter().flat_map(news).filter(|seq| seq > cleared));
+        let lost = mentions.iter().rev().take(LISTED_MENTIONS).find(|seq| !new.contains(seq)).copied();
+        let ticks = Vec::from_iter(ticked.iter().copied());
+        self.expect(lost.is_none(), Promise::StaysNew, at, room, || {
+            format!("the mention {lost:?} is not new")
         });
+        for seq in ticks {
+            self.expect(!new.contains(&seq), Promise::TicksFinal, at, room, || {
+                format!("the mention {seq} was ticked off, and is new again")
+            });
+        }
     }
 }

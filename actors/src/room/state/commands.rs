@@ -362,6 +362,7 @@ impl RoomState {
                 target: None,
                 body,
                 trace,
+                seen: Default::default(),
             },
             change: Some(Box::new(change)),
             replies: Vec::new(),

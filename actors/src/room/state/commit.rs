@@ -53,7 +53,8 @@ impl RoomState {
             }
             self.in_flight = pending::take_group(&mut self.queue, durability);
             if is_logged {
-                let (rows, mut derived) = pending::rows_and_derived(&self.in_flight, self.epoch);
+                let (mut rows, mut derived) = pending::rows_and_derived(&self.in_flight, self.epoch);
+                rows.iter_mut().for_each(|row| row.keeps_mark = self.keeps_mark(row.seq));
                 derived.inbox = rows.iter().filter_map(|row| self.inbox_update(row)).collect();
                 let traced = self.in_flight.iter().filter(|waiting| waiting.entry.trace.is_sampled());
                 let traces = traced.map(|waiting| waiting.entry.trace).collect();
@@ -167,7 +168,8 @@ impl RoomState {
         self.counts.messages += 1;
         self.counts.room_mentions +=
             u64::from(Mentions::of(kind, body).is_some_and(|mentions| mentions.room));
-        delivery.mentioned.extend(Mention::in_message(waiting.seq, *user, kind, body));
+        let keeps_mark = self.keeps_mark(waiting.seq);
+        delivery.mentioned.extend(Mention::in_message(waiting.seq, *user, kind, body, keeps_mark));
     }
 
     /// Notes what an entry has counted for, before its body is withheld.

@@ -121,7 +121,16 @@ impl RoomState {
                     ImportTarget::InBatch(index) => first + index,
                 });
                 self.enqueue_imported_post(
-                    NewEntry { user: from, writer: key, n: 0, kind, target, body, trace: UNTRACED },
+                    NewEntry {
+                        user: from,
+                        writer: key,
+                        n: 0,
+                        kind,
+                        target,
+                        body,
+                        trace: UNTRACED,
+                        seen: Default::default(),
+                    },
                     at,
                 );
             }

@@ -78,6 +78,8 @@ pub(crate) enum RoomInput {
     TargetLoaded { writer: WriterId, target: Seq, found: Result<Option<TargetEntry>, StoreError> },
     /// Whether the owner of a bot whose send waits is blocked.
     BlockLoaded { writer: WriterId, is_blocked: Result<bool, StoreError> },
+    /// The read mark of the author whose send waits.
+    ReadMarkLoaded { writer: WriterId, mark: Result<Seq, StoreError> },
     /// What the message hook says about the first waiting send of a writer.
     HookAnswered { writer: WriterId, verdict: Verdict },
     /// A user reads the newest entries of an ephemeral room.
@@ -162,6 +164,7 @@ impl RoomInput {
             Self::WriterLoaded { .. }
             | Self::TargetLoaded { .. }
             | Self::BlockLoaded { .. }
+            | Self::ReadMarkLoaded { .. }
             | Self::HookAnswered { .. }
             | Self::AppendPermitted
             | Self::Retain { reply: None }
@@ -187,6 +190,8 @@ pub(crate) enum RoomOutput {
     LoadTarget { writer: WriterId, target: Seq },
     /// Look up whether `person` has blocked `owner`.
     LoadBlock { writer: WriterId, person: UserId, owner: UserId },
+    /// Look up the user's read mark in the room, or in a thread.
+    LoadReadMark { writer: WriterId, user: UserId, thread: Option<Seq> },
     /// Ask the message hook of the room's backend; answered by `HookAnswered`.
     CallHook(NewEntry),
     /// Pass a committed group to everybody who receives the room, with the answers.

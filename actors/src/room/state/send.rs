@@ -125,7 +125,7 @@ impl RoomState {
     }
 
     /// Accepts the writer's next send if permissions and slow mode allow it. A refusal does not use up the counter.
-    fn accept(&mut self, send: SendRequest, now: Millis, out: &mut Vec<RoomOutput>) {
+    fn accept(&mut self, mut send: SendRequest, now: Millis, out: &mut Vec<RoomOutput>) {
         if self.durability() == Durability::Ephemeral && send.reply.is_repeat() {
             let mut refusal =
                 Refusal::new(ErrorCode::Unknown, "it may have been delivered before the room restarted");
@@ -142,7 +142,15 @@ impl RoomState {
             self.park(send);
             return;
         }
-        match self.check(&send, now) {
+        let checked = self.check(&send, now);
+        if checked.is_ok()
+            && let Some(question) = self.read_mark_question(&mut send)
+        {
+            out.push(question);
+            self.park(send);
+            return;
+        }
+        match checked {
             Err(refusal) => {
                 self.refuse(send, refusal, out);
             }
@@ -161,6 +169,7 @@ impl RoomState {
                     self.before_direct_entry(&send.entry, now);
                 }
                 self.count_for_slow_mode(&send.entry);
+                self.decide_read_mark(&send);
                 self.enqueue(send, now);
             }
             Ok(SendCheck::NeedsTarget(target)) => {

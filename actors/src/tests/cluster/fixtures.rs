@@ -28,7 +28,7 @@ use telemetry::TraceContext;
 
 use crate::{
     imported::{ImportBatch, ImportTarget, ImportedContent, ImportedEntry},
-    messages::{AdminCommand, NewEntry, NewRoom, PermissionChange, RetentionOutcome, RoomCommand},
+    messages::{AdminCommand, NewEntry, NewRoom, PermissionChange, RetentionOutcome, RoomCommand, Seen},
     peers::PeerId,
     remote::{
         rpc::{CallOutcome, RoomRequest, RoomResponse},
@@ -37,6 +37,7 @@ use crate::{
             WireOpen, WireRegistration, WireSend, WireSendRefusal, WireSnapshot,
         },
     },
+    session::OwnChange,
     session::Refusal,
     streamed::{Addition, StreamedReply, StreamedRequest, WriteAccess},
 };
@@ -341,6 +342,21 @@ fn messages_today() -> Vec<(String, PeerMessage<'static>)> {
     .chain(summaries::messages())
     .map(|(name, message)| (name.to_owned(), message))
     .collect::<Vec<_>>();
+    for seen in [Seen::UpTo(4), Seen::Marked, Seen::AllButMentions] {
+        let (kind, target, body) = ("message", None, "{}");
+        let send = WireSend { room, session, user, device, attempt: 1, writer, n: 1, kind, target, body };
+        all.push((format!("send, seen {seen:?}"), PeerMessage::SendUnseen(send, seen)));
+    }
+    let changes = [
+        ("any", OwnChange::Any),
+        ("settings", OwnChange::Settings),
+        ("blocks", OwnChange::Blocks),
+        ("inbox", OwnChange::Inbox(ROOM)),
+        ("later", OwnChange::Later),
+    ];
+    for (name, change) in changes {
+        all.push((format!("own change, {name}"), PeerMessage::OwnChanged { user, change }));
+    }
     // An error code is encoded as its position in the enum.
     for code in ErrorCode::ALL.iter().copied().chain([ErrorCode::Other]) {
         let name = format!("shut, {}", serde_json::to_string(&code).unwrap().trim_matches('"'));
@@ -442,6 +458,7 @@ fn requests_today() -> Vec<(&'static str, RoomRequest)> {
         target,
         body: Body::text("hé \"quoted\"").unwrap(),
         trace: TraceContext::NONE,
+        seen: Default::default(),
     };
     let new = |peer, visibility, durability, history| NewRoom {
         room: ROOM,

@@ -131,6 +131,7 @@ impl Storm {
             target: None,
             body: Body::text(&said.text).unwrap(),
             trace: TraceContext::NONE,
+            seen: Default::default(),
         };
         // If it is refused, it is repeated with the others.
         let _ = self.cluster.nodes[self.at[who]].1.rooms.send(ROOM, draft, &client.session, said.attempt);
@@ -162,7 +163,13 @@ impl Storm {
                 self.open(who);
             }
             Some(Notice::Refused { refusal, .. }) => self.clients[who].last_refusal = Some(refusal),
-            Some(Notice::Opened { .. } | Notice::Removed { .. } | Notice::UserEnded | Notice::End(_)) => {}
+            Some(
+                Notice::Opened { .. }
+                | Notice::Removed { .. }
+                | Notice::UserEnded
+                | Notice::Changed(_)
+                | Notice::End(_),
+            ) => {}
             None if self.clients[who].behind.is_some() => self.catch_up(who).await,
             None => {}
         }

@@ -1,5 +1,6 @@
 //! Users with sessions on several nodes.
 
+use crate::session::OwnChange;
 use std::time::Duration;
 
 use protocol::{
@@ -263,6 +264,7 @@ async fn members_learn_of_a_message_whose_owner_has_ended_before_it_told_of_it()
         target: None,
         body: Some(entry.body),
         counts: None,
+        keeps_mark: false,
     };
     let seq = row.seq;
     let batch = AppendBatch { rows: vec![row], write_id: 1, derived: DerivedUpdates::default() };
@@ -322,12 +324,15 @@ async fn changes_reach_own_sessions_and_watchers_on_other_nodes() {
     }
     let draft = DraftChanged { room: ROOM, thread: Some(2), version: Some("v".to_owned()) };
     cluster.at(1).users.draft_changed(ANN, &draft);
-    cluster.at(1).users.preferences_changed(ANN);
+    cluster.at(1).users.own_state_changed(ANN, OwnChange::Settings);
     cluster.at(1).users.profile_changed(ANN);
     let changes = |who: usize| seen[who].changes.lock().unwrap().clone();
     until(|| !changes(1).is_empty()).await;
-    let profile = Changed { profiles: vec![ANN], preferences: false };
-    assert_eq!(changes(0), [Changed { profiles: Vec::new(), preferences: true }, profile.clone()]);
+    let profile = Changed { profiles: vec![ANN], preferences: false, all: false };
+    assert_eq!(
+        changes(0),
+        [Changed { profiles: Vec::new(), preferences: true, all: false }, profile.clone()]
+    );
     assert_eq!(changes(1), [profile]);
     assert_eq!(changes(2), [], "a stranger");
     assert_eq!([0, 1].map(|who| seen[who].drafts.lock().unwrap().clone()), [vec![draft], Vec::new()]);
@@ -349,7 +354,7 @@ async fn what_concerns_one_user_goes_only_to_their_home_and_their_nodes() {
     };
     until(|| has_heads(0)).await;
     cluster.net.record();
-    cluster.at(3).users.preferences_changed(ANN);
+    cluster.at(3).users.own_state_changed(ANN, OwnChange::Settings);
     cluster.at(3).users.thread_read(ANN, ROOM, 1, 2);
     until(|| has_heads(1) && sees.changes.lock().unwrap().len() == 1).await;
     let receivers = cluster.net.receivers(|sent| {

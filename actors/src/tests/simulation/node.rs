@@ -19,6 +19,7 @@ use store::{
             reader::{self, ReadAs},
         },
     },
+    traits::marks::Marks,
 };
 use telemetry::TraceContext;
 use tokio::{runtime::Runtime, sync::oneshot};
@@ -277,6 +278,7 @@ impl Node {
             target: said.target,
             body: Body::text(&said.text).unwrap(),
             trace: TraceContext::NONE,
+            seen: Default::default(),
         };
         let reply = ReplyTo::Session { session: client.session.clone(), attempt: said.attempt };
         self.to_room.push_back(RoomInput::Send(SendRequest::new(draft, reply, None)));
@@ -369,7 +371,13 @@ impl Node {
                 self.open(who);
             }
             Some(Notice::Refused { n, refusal, .. }) => self.refused(who, n, refusal),
-            Some(Notice::Opened { .. } | Notice::Removed { .. } | Notice::UserEnded | Notice::End(_))
+            Some(
+                Notice::Opened { .. }
+                | Notice::Removed { .. }
+                | Notice::UserEnded
+                | Notice::Changed(_)
+                | Notice::End(_),
+            )
             | None => {}
         }
         self.catch_up(who);
@@ -465,6 +473,10 @@ impl Node {
     fn perform(&mut self, output: RoomOutput) {
         match output {
             RoomOutput::LoadBlock { .. } => unreachable!("the simulation has no bots"),
+            RoomOutput::LoadReadMark { writer, user, .. } => {
+                let mark = self.runtime.block_on(self.store.read_marks(user, &[ROOM])).map(|marks| marks[0]);
+                self.to_room.push_back(RoomInput::ReadMarkLoaded { writer, mark });
+            }
             RoomOutput::RequestAppendPermit => self.to_room.push_back(RoomInput::AppendPermitted),
             RoomOutput::Append { rows, derived, .. } => {
                 let write_id = u128::from(self.random.draw());

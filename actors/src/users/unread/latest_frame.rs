@@ -6,7 +6,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use protocol::{Encoding, Entry, RoomId, Seq, ServerFrame, UserId, server::Latest};
+use protocol::{Encoding, Entry, Kind, RoomId, Seq, ServerFrame, UserId, server::Latest};
 use store::rules::reading::readable::{oldest_revealed, restricted};
 
 use super::preview::preview_of;
@@ -75,17 +75,27 @@ impl<'a> LatestFrames<'a> {
         Self { room, new, oldest_shown: oldest_shown.unwrap_or(0), frames: BTreeMap::new() }
     }
 
-    /// The frame for a session that has the entries up to `after`; `None` if it would be empty.
+    /// The frame for a session that has the entries up to `after`; `None` if it would be empty. `blocked` is in order.
     pub(super) fn for_reader(
         &mut self,
         user: UserId,
+        blocked: &[UserId],
         after: Seq,
         detail: Detail,
     ) -> Option<Arc<LatestFrame>> {
         let first = *self.new.firsts.get(&user).filter(|_| detail != Detail::HeadsOnly)?;
         let is_preview = detail == Detail::Previews && self.new.has_previews;
+        let is_hidden = |entry: &Entry| {
+            blocked.binary_search(&entry.from).is_ok()
+                && entry.kind.is_sendable()
+                && entry.kind != Kind::Deletion
+        };
         let frame = || {
-            let readable = self.new.entries.iter().filter(|entry| entry.seq >= first && entry.seq > after);
+            let readable = self
+                .new
+                .entries
+                .iter()
+                .filter(|entry| entry.seq >= first && entry.seq > after && !is_hidden(entry));
             let entries: Vec<Entry> = readable.map(|entry| restricted(entry.clone(), first)).collect();
             let entries = if is_preview { preview_of(entries) } else { entries };
             let latest =
@@ -96,6 +106,9 @@ impl<'a> LatestFrames<'a> {
                 message_pack: OnceLock::new(),
             }))
         };
+        if !blocked.is_empty() && self.new.entries.iter().any(is_hidden) {
+            return frame();
+        }
         self.frames.entry((first.max(self.oldest_shown), after, is_preview)).or_insert_with(frame).clone()
     }
 }

@@ -8,8 +8,15 @@ use std::{
 use protocol::{RoomId, Seq, UserId};
 use store::{
     StoreError,
-    rules::reading::overview::RoomOverview,
-    traits::{marks, members::MemberRecord},
+    rules::{
+        read_marks::exclusions::{Exclusions, UnreadPart},
+        reading::overview::RoomOverview,
+    },
+    traits::{
+        log::LogCounts,
+        marks,
+        members::{MemberRecord, Mention},
+    },
 };
 
 use super::UnreadHandle;
@@ -25,6 +32,8 @@ pub(crate) struct Listed {
     pub(crate) positions: HashMap<RoomId, ReadPosition>,
     /// Of those whose owners give one.
     pub(crate) overviews: HashMap<RoomId, Arc<RoomOverview>>,
+    /// Without ticks if no room has unread messages.
+    pub(crate) exclusions: Exclusions,
 }
 
 impl UnreadHandle {
@@ -72,10 +81,43 @@ impl UnreadHandle {
             let stored = marks::mentions_in_rooms(&*owners.store, user, &unread).await?;
             mentions.extend(stored.into_iter().map(|(room, mention)| ((room, mention.seq), mention)));
         }
+        listed.exclusions = if unread.is_empty() {
+            Exclusions::new(owners.store.blocked_by(user).await?, [])
+        } else {
+            self.exclusions(user).await?
+        };
         for (room, (mark, log)) in logs {
-            let own = mentions.range((room, 0)..=(room, Seq::MAX)).map(|(_, mention)| *mention);
-            listed.positions.insert(room, ReadPosition::counted(mark, &log, own));
+            let own =
+                Vec::from_iter(mentions.range((room, 0)..=(room, Seq::MAX)).map(|(_, mention)| *mention));
+            listed.positions.insert(room, self.position(&listed.exclusions, room, mark, log, &own).await?);
         }
         Ok(listed)
+    }
+
+    pub(crate) async fn exclusions(&self, user: UserId) -> Result<Exclusions, StoreError> {
+        Exclusions::load(&*self.sources.owners.store, user, self.sources.clock.now()).await
+    }
+
+    /// A member's position in a durable room whose log was counted from `mark` on.
+    pub(crate) async fn position(
+        &self,
+        exclusions: &Exclusions,
+        room: RoomId,
+        mark: Seq,
+        mut log: LogCounts,
+        mentions: &[Mention],
+    ) -> Result<ReadPosition, StoreError> {
+        if log.unread().messages > 0 && exclusions.apply_after(room, mark) {
+            let part = UnreadPart {
+                room,
+                mark,
+                head: log.head,
+                mentions: mentions.iter().map(|it| it.seq).collect(),
+            };
+            log.deleted.merge(
+                &self.sources.authorship.excluded(&*self.sources.owners.store, exclusions, &part).await?,
+            );
+        }
+        Ok(ReadPosition::counted(mark, &log, mentions.iter().copied()))
     }
 }

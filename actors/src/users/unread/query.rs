@@ -1,6 +1,10 @@
 //! All that the state asks for, and where the answers come from. The state knows neither the store nor the owners of rooms.
 
-use std::{collections::BTreeMap, sync::OnceLock, time::Duration};
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
 
 use futures_util::{
     FutureExt, Stream, StreamExt,
@@ -10,7 +14,11 @@ use futures_util::{
 use protocol::{RoomId, Seq, UserId, entry::Durability};
 use store::{
     StoreError,
-    rules::read_marks::log_summary::RecentMentions,
+    rules::read_marks::{
+        exclusions::{Authorship, Exclusions, UnreadPart},
+        log_summary::RecentMentions,
+        unread::DeletedMessages,
+    },
     traits::{
         log::LogCounts,
         marks::{self, MAX_MENTIONS},
@@ -26,7 +34,9 @@ use super::{
     summaries::{FRESH, MAX_ROOMS},
 };
 use crate::{
+    environment::Clock,
     messages::{LatestEntries, LatestRequest, ReadPosition},
+    room_counts::RoomCounts,
     room_summary::{Counts, Request, Summary},
 };
 
@@ -36,6 +46,8 @@ const OWNER_TIMEOUT: Duration = Duration::from_secs(2);
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 /// How long the results of one query wait for each other, so that a session gets them in one frame.
 const TOGETHER: Duration = Duration::from_millis(500);
+/// Rooms of one query whose excluded messages are read at the same time.
+const SCREENED_AT_ONCE: usize = 8;
 /// Users in one request for entries: some 85 KB.
 const MAX_USERS: usize = 5_000;
 
@@ -57,6 +69,18 @@ pub(super) enum Query {
     Rooms(Vec<Lookup>),
     /// The new entries of rooms, for members who don't have them open.
     Latest(Vec<LatestRequest>),
+    /// The messages that don't count for a member.
+    Excluded(Vec<Screening>),
+}
+
+/// A request for the messages that a member's exclusions take out of a count.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Screening {
+    pub(super) user: UserId,
+    pub(super) exclusions: Arc<Exclusions>,
+    pub(super) part: UnreadPart,
+    /// The counts up to the end of `part`.
+    pub(super) head: RoomCounts,
 }
 
 /// The result of a [`Query`], or a part of it. It is `None` after a failure.
@@ -64,14 +88,18 @@ pub(super) enum Answer {
     User { user: UserId, number: u64, loaded: Option<LoadedUser> },
     Rooms(Vec<(Lookup, Option<Counted>)>),
     Latest(Vec<(LatestRequest, Option<NewEntries>)>),
+    Excluded(Vec<(Screening, Option<DeletedMessages>)>),
 }
 
-/// What is read of a user. Each includes the earlier ones, and costs one more read.
+/// What is read of a user. Each includes the earlier ones, and costs more reads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Scope {
     Marks,
     Memberships,
+    /// Also the exclusions.
     Mentions,
+    /// As `Mentions`, after a failure. The sessions are told that anything of their user may have changed.
+    AfterLoss,
 }
 
 /// What the store has of a user.
@@ -82,6 +110,7 @@ pub(super) struct LoadedUser {
     pub(super) mentions: Vec<(RoomId, Mention)>,
     /// Each with the entry that has invited the user.
     pub(super) invitations: Vec<(RoomId, Seq)>,
+    pub(super) exclusions: Option<Exclusions>,
 }
 
 /// A request for the counts of a room after a read mark.
@@ -121,6 +150,8 @@ pub(super) enum Counted {
 pub(super) struct Sources {
     pub(super) owners: Owners,
     pub(super) rooms: OnceLock<Box<dyn RoomLookups>>,
+    pub(super) authorship: Authorship,
+    pub(super) clock: Arc<dyn Clock>,
 }
 
 impl Sources {
@@ -154,6 +185,12 @@ impl Sources {
                     FuturesUnordered::from_iter(requests.into_iter().map(|request| self.latest(request)));
                 in_parts(found, |part| tell(Answer::Latest(part))).await;
             }
+            Query::Excluded(requests) => {
+                let found = stream::iter(Vec::from_iter(
+                    requests.into_iter().map(|request| self.screen(request).boxed()),
+                ));
+                in_parts(found.buffer_unordered(SCREENED_AT_ONCE), |part| tell(Answer::Excluded(part))).await;
+            }
         }
     }
 
@@ -177,6 +214,9 @@ impl Sources {
                 .rooms
                 .extend(rooms.map(|mine| (mine.room.room, mine.unread_after(), Some(mine.room.durability))));
         }
+        if scope >= Scope::Mentions {
+            loaded.exclusions = Some(Exclusions::load(store, user, self.clock.now()).await?);
+        }
         if loaded.rooms.is_empty() {
             return Ok(loaded);
         }
@@ -184,7 +224,7 @@ impl Sources {
         for ((_, mark, _), stored) in loaded.rooms.iter_mut().zip(store.read_marks(user, &ids).await?) {
             *mark = stored.max(*mark);
         }
-        if scope == Scope::Mentions {
+        if scope >= Scope::Mentions {
             loaded.mentions = store.mentions(user).await?;
         }
         if loaded.mentions.len() >= MAX_MENTIONS {
@@ -254,6 +294,16 @@ impl Sources {
             Some(Counts::Durable(log, _)) => Ok((mark, *log)),
             _ => Err(StoreError::Unavailable("the room was deleted meanwhile".to_owned())),
         }
+    }
+
+    async fn screen(&self, request: Screening) -> (Screening, Option<DeletedMessages>) {
+        let excluded =
+            self.authorship.excluded(&*self.owners.store, &request.exclusions, &request.part).await;
+        if let Err(error) = &excluded {
+            tracing::debug!(%error, "can't read which messages don't count: trying again");
+            sleep(RETRY_PAUSE).await;
+        }
+        (request, excluded.ok())
     }
 
     async fn ephemeral_position(&self, user: UserId, room: RoomId) -> Option<ReadPosition> {

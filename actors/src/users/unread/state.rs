@@ -5,9 +5,11 @@
 //! * [`loading`]: how users come and go; [`repairs`]: what is read again after a loss;
 //! * [`news`]: which sessions get new heads, and when; [`latest`]: the entries that precede heads, and their [`tails`];
 //! * [`owed`]: what a session can't be told yet; [`totals`]: sums for users in many rooms;
+//! * [`exclusions`]: messages that don't count for one user;
 //! * [`authors`]: which readers hear of a changed profile; [`invitations`]: what invited users are told.
 
 mod authors;
+mod exclusions;
 mod invitations;
 mod latest;
 mod loading;
@@ -31,12 +33,21 @@ use protocol::{
     server::{Head, Heads, Totals},
 };
 use store::{
-    rules::{programs::backends::BackendId, read_marks::unread::DeletedMessages},
+    rules::{
+        programs::backends::BackendId,
+        read_marks::{exclusions::Exclusions, unread::DeletedMessages},
+    },
     traits::members::{MemberRecord, MemberState, Mention},
 };
 
 use self::{
-    invitations::Invitations, loading::Load, owed::Owed, repairs::Repairs, room::WatchedRoom, tails::Tails,
+    exclusions::{Correction, Screens},
+    invitations::Invitations,
+    loading::Load,
+    owed::Owed,
+    repairs::Repairs,
+    room::WatchedRoom,
+    tails::Tails,
     totals::UserTotals,
 };
 use super::{
@@ -86,6 +97,7 @@ pub(super) struct UnreadState {
     owed: HashMap<(UserId, SessionId), Owed>,
     invitations: Invitations,
     repairs: Repairs,
+    screens: Screens,
     /// Rooms of which all sessions have to be told.
     news: HashSet<RoomId>,
     /// Rooms with new entries, for which previews may wait.
@@ -111,6 +123,8 @@ struct ConnectedUser {
     sessions: Vec<UnreadSession>,
     /// By room id.
     memberships: Vec<Membership>,
+    /// `None` if there are none.
+    exclusions: Option<Arc<Exclusions>>,
     is_loaded: bool,
     /// The load that is under way.
     load: Option<Box<Load>>,
@@ -122,6 +136,8 @@ struct UnreadSession {
     open: Vec<RoomId>,
     detail: Detail,
     wants_totals: bool,
+    /// Such a session gets the heads of open rooms, too, with read marks, and totals in place of its first heads.
+    wants_view: bool,
     /// When it connected, until its user was loaded.
     waits_since: Option<u64>,
     starting: StartGuard,
@@ -131,6 +147,13 @@ struct UnreadSession {
 struct Membership {
     room: RoomId,
     mark: RoomCounts,
+}
+
+/// What a count lacks.
+#[derive(Clone, Copy)]
+enum Missing {
+    Summary,
+    Excluded,
 }
 
 /// What the state knows.
@@ -145,6 +168,7 @@ impl UnreadState {
             Answer::User { user, number, loaded } => self.load_ended(user, number, loaded, out),
             Answer::Rooms(answers) => self.rooms_found(answers, out),
             Answer::Latest(answers) => self.latest_found(answers, out),
+            Answer::Excluded(answers) => self.excluded_found(answers, out),
         }
     }
 
@@ -153,21 +177,40 @@ impl UnreadState {
         if !self.lookups.is_empty() {
             out.push(Output::Query(Query::Rooms(std::mem::take(&mut self.lookups))));
         }
+        if !self.screens.requests.is_empty() {
+            out.push(Output::Query(Query::Excluded(std::mem::take(&mut self.screens.requests))));
+        }
         self.begin_repairs(out);
     }
 
-    /// `None` if it has to be looked up.
-    fn count(&self, user: UserId, Membership { room, mark }: Membership) -> Option<Head> {
+    /// A member's count, or what has to be asked for first.
+    fn count(&self, user: UserId, membership: Membership) -> Result<Head, Missing> {
+        let Membership { room, mark } = membership;
         let is_awaited = self.awaited.get(&user).is_some_and(|rooms| rooms.contains(&room));
-        let watched = self.rooms.get(&room).filter(|_| !is_awaited)?;
+        let watched = self.rooms.get(&room).filter(|_| !is_awaited).ok_or(Missing::Summary)?;
         let head = watched.shown_head();
         let (entries, messages) = head.since(mark);
         if entries == 0 || watched.is_ephemeral() {
-            return Some(Head { room, head: head.seq, unread: entries, mentions: 0 });
+            return Ok(Head { room, head: head.seq, unread: entries, mentions: 0, read_seq: None });
         }
-        let mentions = self.mentions.get(&(user, room)).into_iter().flat_map(BTreeMap::values).copied();
-        let (unread, mentions) = unread_for(mark.seq, head.seq, messages?, &watched.deleted, mentions);
-        Some(Head { room, head: head.seq, unread, mentions })
+        let count = |head: RoomCounts, left_out: &DeletedMessages| {
+            let mentions = self.mentions.get(&(user, room)).into_iter().flat_map(BTreeMap::values).copied();
+            let messages = head.since(mark).1.ok_or(Missing::Summary)?;
+            let (unread, mentions) = unread_for(mark.seq, head.seq, messages, left_out, mentions);
+            Ok(Head { room, head: head.seq, unread, mentions, read_seq: None })
+        };
+        if messages.is_none_or(|counts| counts.messages == 0) {
+            return count(head, &watched.deleted);
+        }
+        match self.correction(user, membership, head) {
+            Correction::None => count(head, &watched.deleted),
+            Correction::Known(head, excluded) => {
+                let mut left_out = excluded.clone();
+                left_out.merge(&watched.deleted);
+                count(head, &left_out)
+            }
+            Correction::Unknown => Err(Missing::Excluded),
+        }
     }
 
     fn memberships(&self, user: UserId) -> impl Iterator<Item = Membership> {
@@ -321,7 +364,7 @@ impl UnreadState {
         let may_open = !connected.is_loaded || connected.is_in(room);
         if let Some(session) = connected.sessions.iter_mut().find(|other| other.session.id == id) {
             session.open.retain(|other| *other != room);
-            if open && may_open {
+            if open && may_open && !session.wants_view {
                 // Most sessions have one room open.
                 session.open.reserve_exact(1);
                 session.open.push(room);
@@ -430,6 +473,7 @@ impl UnreadState {
 
     fn unwatch(&mut self, user: UserId, room: RoomId) {
         self.mentions.remove(&(user, room));
+        self.screens.forget(user, room);
         self.asked.remove(&(user, room));
         self.unchecked_joins.remove(&(user, room));
         self.stop_awaiting(user, room);
@@ -440,6 +484,17 @@ impl UnreadState {
                 watched.remove();
             }
         }
+    }
+}
+
+impl UnreadSession {
+    /// A member's count as this session gets it.
+    fn head(&self, head: Head, mark: Seq) -> Head {
+        Head { read_seq: self.wants_view.then_some(mark), ..head }
+    }
+
+    fn gets_totals(&self, has_many_rooms: bool) -> bool {
+        self.wants_view || self.wants_totals && has_many_rooms
     }
 }
 

@@ -21,7 +21,6 @@ use protocol::{
     Entry, Kind, RoomId, Seq,
     current::CurrentMessage,
     entry::{Durability, RoomChange},
-    unread::marks_read,
 };
 use store::{
     Store, StoreError,
@@ -145,18 +144,17 @@ impl Summaries {
         !self.keeps_counts || self.change(room, take).unwrap_or(false)
     }
 
-    /// A room has committed these entries. To be called before anybody is told of them.
-    pub(crate) fn committed(
+    /// A room has committed entries, of which `reading` move their authors' read marks. To be called before anybody is told of them.
+    pub(crate) fn committed<'a>(
         &self,
         room: RoomId,
         durability: Durability,
         update: &HeadUpdate,
-        entries: &[Entry],
+        reading: impl Iterator<Item = &'a Entry>,
     ) {
         if !self.keeps_counts {
             return;
         }
-        let moves_mark = |entry: &&Entry| marks_read(&entry.kind, entry.target, entry.body.as_ref());
         let author = |entry: &Entry| AuthorMark { user: entry.from, seq: entry.seq };
         self.change(room, |slot| match (durability, update.head.totals) {
             // If these entries create the room, its claim could not know its kind.
@@ -167,7 +165,7 @@ impl Summaries {
                     head: update.head.seq,
                     total,
                     deleted: update.deletions.messages.iter().copied().collect(),
-                    authors: entries.iter().filter(moves_mark).map(author).collect(),
+                    authors: reading.map(author).collect(),
                     mentions: RecentMentions { after: 0, all: update.mentioned.clone() },
                 })
             }

@@ -15,14 +15,15 @@ use crate::{
     local_sessions::LocalSessions,
     room_counts::RoomCounts,
     room_summary::{Counts, Reply, Request},
-    test_support::{ANN, BOB, ROOM},
+    test_support::{ANN, BOB, ROOM, TestClock},
 };
 
 /// With a shared database, a node keeps summaries. This one has no rows, so only a claim can give counts.
 fn sources() -> (Sources, Arc<MemoryStore>) {
     let store = Arc::new(MemoryStore::new().shared(Arc::new(|| Box::pin(async {}))));
     let remote = RemoteNodes::new(None, LocalSessions::new(1, 1, true));
-    (Sources { owners: Owners::new(store.clone(), remote), rooms: OnceLock::new() }, store)
+    let (owners, clock) = (Owners::new(store.clone(), remote), TestClock::new());
+    (Sources { owners, rooms: OnceLock::new(), authorship: Authorship::default(), clock }, store)
 }
 
 /// Ends a claim that has read five entries. All but the third are messages.
@@ -38,6 +39,7 @@ fn end_claim(summaries: &Summaries, start: ClaimStart) -> bool {
         target: None,
         body: Body::text("hello").ok(),
         counts: Some(MessageCounts { messages: seq - u64::from(seq >= 3), room_mentions: 0 }),
+        keeps_mark: false,
     };
     summaries.claimed(ROOM, start, None, &Vec::from_iter((1..=5).map(row)), 5)
 }

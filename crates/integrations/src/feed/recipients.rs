@@ -65,7 +65,7 @@ impl Search<'_> {
     async fn find(&self, recipient: &mut Recipient<'_>, messages: &[Entry]) -> Result<(), StoreError> {
         let Recipient { read, rule, newest } = recipient;
         for message in messages.iter().rev() {
-            read.note_author(message);
+            read.note_author(message).await?;
             if rule.is_none() && read.is_unread(message).await? {
                 *rule = Some(NotificationRule::load(self.store, read.user(), self.now).await?);
             }

@@ -207,7 +207,10 @@ impl Backends {
         let trace = TraceContext::current();
         Ok(self
             .rooms
-            .post_for_backend(room, NewEntry { user, writer, n: 1, kind, target, body, trace })
+            .post_for_backend(
+                room,
+                NewEntry { user, writer, n: 1, kind, target, body, trace, seen: Default::default() },
+            )
             .await?)
     }
 

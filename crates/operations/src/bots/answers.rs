@@ -70,7 +70,16 @@ impl Bots {
             Some(_) => Some(self.messages.thread_root(user, room, seq).await?),
             None => kind.needs_target().then_some(seq),
         };
-        let entry = NewEntry { user, writer, n: 1, kind, target, body, trace: TraceContext::current() };
+        let entry = NewEntry {
+            user,
+            writer,
+            n: 1,
+            kind,
+            target,
+            body,
+            trace: TraceContext::current(),
+            seen: Default::default(),
+        };
         match self.rooms.post(room, entry).await {
             Ok((seq, _)) => Ok(Some(seq)),
             // A room says either only when the earlier send is durable.

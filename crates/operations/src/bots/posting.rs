@@ -48,7 +48,10 @@ impl Bots {
         let writer = request_writer(self.random.bits());
         let post = |body| {
             let (kind, trace) = (kind.clone(), TraceContext::current());
-            self.rooms.post(room, NewEntry { user: bot, writer, n: 1, kind, target, body, trace })
+            self.rooms.post(
+                room,
+                NewEntry { user: bot, writer, n: 1, kind, target, body, trace, seen: Default::default() },
+            )
         };
         let posted = match post(body.clone()).await {
             Err(refusal) if refusal.code == ErrorCode::Forbidden => {

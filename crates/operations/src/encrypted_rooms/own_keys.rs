@@ -1,5 +1,6 @@
 //! A user's keys for encrypted rooms: the key box, key packages, and new devices that ask for the keys.
 
+use actors::session::OwnChange;
 use encryption::{
     api::{Approval, EncryptedRoom, EncryptedRooms, KeyBox, NewKeyBox, OwnKeys, Package},
     server::{check_key_box, is_usable},
@@ -57,7 +58,7 @@ impl Encryption {
         self.store.records().change((user.as_u128(), 0), change).await?;
         outcome?;
         self.keys.announce_changes(user).await;
-        self.users.preferences_changed(user);
+        self.users.own_state_changed(user, OwnChange::Settings);
         Ok(())
     }
 
@@ -74,7 +75,7 @@ impl Encryption {
         let lifetime = Lifetime { from: now, until: now + APPROVAL_LIFETIME };
         let pending = PendingApproval { user, approval, lifetime };
         self.store.records().change(pending.key(), |_| Some(pending.clone())).await?;
-        self.users.preferences_changed(user);
+        self.users.own_state_changed(user, OwnChange::Settings);
         Ok(())
     }
 

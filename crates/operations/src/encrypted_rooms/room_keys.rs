@@ -1,5 +1,6 @@
 //! The MLS group of an encrypted room: its commits, its members' public keys, and their backups.
 
+use actors::session::OwnChange;
 use std::{sync::Arc, time::Duration};
 
 use actors::{rooms::RoomCommand, session::Refusal};
@@ -59,7 +60,7 @@ impl Encryption {
             && self.keys.note_owed(absent, room).await?
         {
             // Their clients look for work in encrypted rooms whenever they hear this.
-            self.users.preferences_changed(absent);
+            self.users.own_state_changed(absent, OwnChange::Settings);
         }
         Ok(GroupState {
             incarnation: Incarnation(DURABLE_INCARNATION.0 + self.store.incarnation_offset()),

@@ -10,7 +10,7 @@ use protocol::{Millis, RoomId, Seq, UserId, current::CurrentMessage, limits::MAX
 use store::{
     Listing, Store, StoreError,
     rules::{
-        read_marks::unread::erased,
+        read_marks::{exclusions::Exclusions, unread::erased},
         reading::{
             readable::Readable, reader::ReadAs, thread_readers::without_deleted, timeline::thread_replies,
         },
@@ -119,7 +119,7 @@ impl Messages {
         if filter.root.is_some_and(|root| filter.room.is_none() || root > MAX_COUNTER) {
             return Err(Error::field("root", "a message of the room in `room`"));
         }
-        let (mut page, truncated) = summaries(&*self.store, user, filter).await?;
+        let (mut page, truncated) = summaries(&*self.store, user, filter, self.clock.now()).await?;
         page.retain(|thread| Some(thread.place) > after && (thread.unread > 0 || !filter.only_unread));
         page.sort_by_key(|thread| thread.place);
         let next = (page.len() > limit).then(|| page[limit - 1].place.cursor());
@@ -136,6 +136,7 @@ async fn summaries<'a>(
     store: &'a dyn Store,
     user: UserId,
     filter: ThreadFilter,
+    now: Millis,
 ) -> Result<(Vec<Summary<'a>>, bool), StoreError> {
     let ids = match filter.room {
         Some(room) => vec![room],
@@ -147,10 +148,13 @@ async fn summaries<'a>(
     let share = fair_share(rooms.iter().map(|room| room.threads.len()).collect());
     let is_truncated =
         ids.len() >= MAX_EXAMINED || rooms.iter().any(|room| room.has_older || room.threads.len() > share);
-    let mut lookups = Vec::new();
+    if rooms.is_empty() {
+        return Ok((Vec::new(), is_truncated));
+    }
+    let (exclusions, mut lookups) = (Exclusions::load(store, user, now).await?, Vec::new());
     for mut room in rooms {
         room.threads.truncate(share);
-        lookups.push(summarise(store, user, room));
+        lookups.push(summarise(store, user, &exclusions, room));
     }
     Ok((stream::iter(lookups).buffered(CONCURRENT).try_concat().await?, is_truncated))
 }
@@ -218,6 +222,7 @@ fn fair_share(mut counts: Vec<usize>) -> usize {
 async fn summarise<'a>(
     store: &dyn Store,
     user: UserId,
+    exclusions: &Exclusions,
     room: RoomThreads<'a>,
 ) -> Result<Vec<Summary<'a>>, StoreError> {
     let RoomThreads { readable, threads, .. } = room;
@@ -225,8 +230,12 @@ async fn summarise<'a>(
     let marks: HashMap<Seq, Seq> = threads.iter().map(|thread| (thread.root, thread.read)).collect();
     let mut replies = replies_in(store, &threads).await?;
     replies.retain(|reply| readable.contains(reply.seq));
-    let replies = without_deleted(store, room, replies).await?;
+    let mut replies = without_deleted(store, room, replies).await?;
     let is_new = |reply: &&ThreadEntry| marks.get(&reply.root).is_some_and(|read| reply.seq > *read);
+    if !exclusions.blocked().is_empty() {
+        let hidden = of_blocked(&readable, exclusions, &replies, |reply| is_new(&reply)).await?;
+        replies.retain(|reply| !hidden.contains(&reply.seq));
+    }
     let first_new = replies.iter().filter(is_new).map(|reply| reply.seq).min();
     let mut never_unread = match first_new {
         Some(seq) => erased::after(store, room, seq - 1).await?,
@@ -250,6 +259,7 @@ async fn summarise<'a>(
         never_unread.extend(imported(&readable.rows(seqs).await?));
     }
     never_unread.extend(known);
+    never_unread.extend(exclusions.done_after(room, 0));
     let times: HashMap<Seq, Millis> = rows.iter().map(|row| (row.seq, row.at)).collect();
     let summary = |thread: &[ThreadEntry]| {
         let ThreadEntry { root, seq: last } = *thread.last()?;
@@ -261,6 +271,39 @@ async fn summarise<'a>(
         Some(Summary { readable, place, replies: thread.len() as u64, unread, last, read })
     };
     Ok(threads.into_iter().filter_map(summary).collect())
+}
+
+/// The replies of blocked users among the unread ones and the newest of each thread.
+async fn of_blocked(
+    readable: &Readable<'_>,
+    exclusions: &Exclusions,
+    replies: &[ThreadEntry],
+    is_unread: impl Fn(&ThreadEntry) -> bool,
+) -> Result<BTreeSet<Seq>, StoreError> {
+    let mut hidden = BTreeSet::new();
+    // Each thread is read from its end, until a reply is both read and shown.
+    let mut open = Vec::from_iter(replies.chunk_by(|one, next| one.root == next.root));
+    while !open.is_empty() {
+        let mut seqs = Vec::new();
+        for thread in &open {
+            let unread = thread.iter().filter(|reply| is_unread(reply)).count();
+            seqs.extend(
+                thread.iter().rev().take(unread.clamp(CHECKED_FOR_OWN, LISTED)).map(|reply| reply.seq),
+            );
+        }
+        for seqs in seqs.chunks(LISTED) {
+            let rows = readable.rows(seqs).await?;
+            hidden.extend(rows.iter().filter(|row| exclusions.blocks(row.from)).map(|row| row.seq));
+        }
+        let examined = BTreeSet::from_iter(seqs);
+        open.retain_mut(|thread| {
+            let (rest, end) = thread.split_at(thread.partition_point(|reply| !examined.contains(&reply.seq)));
+            *thread = rest;
+            rest.last()
+                .is_some_and(|next| is_unread(next) || end.iter().all(|reply| hidden.contains(&reply.seq)))
+        });
+    }
+    Ok(hidden)
 }
 
 async fn views(mut page: Vec<Summary<'_>>) -> Result<Vec<ListedThread>, StoreError> {

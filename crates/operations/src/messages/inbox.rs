@@ -1,6 +1,8 @@
 //! A user's inbox: mentions, and replies and reactions to their messages.
 
-use protocol::{RoomId, UserId};
+use actors::session::OwnChange;
+use protocol::{RoomId, Seq, UserId};
+use std::collections::BTreeSet;
 use store::rules::notifications::{
     inbox,
     inbox::{
@@ -17,6 +19,17 @@ impl Messages {
         Ok(inbox::page(&*self.store, user, after, limit, self.clock.now()).await?)
     }
 
+    /// See [`inbox::in_room`].
+    pub async fn inbox_in_room(
+        &self,
+        user: UserId,
+        room: RoomId,
+        newest: &BTreeSet<Seq>,
+        limit: usize,
+    ) -> Result<Vec<InboxItem>, Error> {
+        Ok(inbox::in_room(&*self.store, user, room, newest, limit, self.clock.now()).await?)
+    }
+
     /// A page of the items that have a state of their own.
     pub async fn inbox_states(&self, user: UserId, from: Option<RoomId>) -> Result<StatesPage, Error> {
         Ok(states::page(&*self.store, user, from, self.clock.now()).await?)
@@ -30,8 +43,9 @@ impl Messages {
         change: &Change,
     ) -> Result<Vec<InboxItem>, Error> {
         let (items, is_changed) = states::change(&*self.store, user, room, change, self.clock.now()).await?;
-        if is_changed {
-            self.users.preferences_changed(user);
+        // The request may repeat one whose write took effect although it seemed to fail.
+        if is_changed || !change.done.is_empty() || !change.unread.is_empty() {
+            self.users.own_state_changed(user, OwnChange::Inbox(room));
         }
         Ok(items)
     }

@@ -80,6 +80,7 @@ impl Messages {
         }
         if let Some(following) = following {
             self.store.follow_thread(user, room, seq, following, self.clock.now()).await?;
+            self.users.thread_changed(user, room, seq);
         }
         if let Some(read) = read {
             let newest =

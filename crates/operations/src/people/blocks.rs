@@ -1,6 +1,7 @@
 //! Users block each other.
 
 use actors::rooms::{RoomCommand, direct_room};
+use actors::session::OwnChange;
 use protocol::{ErrorCode, UserId};
 use store::{
     rules::programs::{backends::BackendId, bots::owner_of},
@@ -30,7 +31,7 @@ impl People {
         }
         self.store.block(caller.user, other).await?;
         self.users.blocked(caller.user);
-        self.users.preferences_changed(caller.user);
+        self.users.own_state_changed(caller.user, OwnChange::Blocks);
         self.in_direct_room(caller.user, other, RoomCommand::Block).await?;
         self.backend_events.tell_backend_of_block(caller.user, other, true).await?;
         Ok(())
@@ -43,7 +44,7 @@ impl People {
             self.backend_events.tell_backend_of_block(user, other, false).await?;
         }
         self.store.unblock(user, other).await?;
-        self.users.preferences_changed(user);
+        self.users.own_state_changed(user, OwnChange::Blocks);
         self.in_direct_room(user, other, RoomCommand::Unblock).await?;
         Ok(())
     }

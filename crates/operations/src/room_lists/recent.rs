@@ -23,6 +23,7 @@ use super::others;
 use crate::{error::Error, principal::SignedIn, room_lists::RoomLists};
 
 /// Which of a user's rooms to list. A room has to pass all filters.
+#[derive(Default)]
 #[expect(missing_docs, reason = "each flag is a property that a room has to have, or to lack")]
 pub struct RecentQuery<'a> {
     pub unread: Option<bool>,
@@ -111,9 +112,19 @@ impl RoomLists {
         query: &RecentQuery<'_>,
         cursor: Option<&str>,
     ) -> Result<RecentPage, Error> {
+        self.recent_of(caller.user, caller.rights.only_room(), query, cursor).await
+    }
+
+    /// As [`Self::recent`]. `only` is the room to which the user's token is limited.
+    pub async fn recent_of(
+        &self,
+        user: UserId,
+        only: Option<RoomId>,
+        query: &RecentQuery<'_>,
+        cursor: Option<&str>,
+    ) -> Result<RecentPage, Error> {
         let invalid = || Error::field("cursor", "belongs to another list");
         let after = cursor.map(|cursor| Place::parse(cursor).ok_or_else(invalid)).transpose()?;
-        let only = caller.rights.only_room();
         let named = match &query.ids {
             Some(ids) => {
                 Some(ids.iter().copied().filter(|room| only.is_none_or(|only| only == *room)).collect())
@@ -123,8 +134,8 @@ impl RoomLists {
         let (mut page, mut first, mut pager) = (RecentPage::default(), BTreeMap::new(), Pager::default());
         while pager.has_more() {
             let listing = match &named {
-                Some(ids) => Listing { items: self.rooms.survey_of(caller.user, ids).await?, next: None },
-                None => self.rooms.survey(caller.user, pager.cursor()).await?,
+                Some(ids) => Listing { items: self.rooms.survey_of(user, ids).await?, next: None },
+                None => self.rooms.survey(user, pager.cursor()).await?,
             };
             let mut rooms = pager.advance(listing);
             rooms.iter().for_each(|listed| page.count(listed));
@@ -138,7 +149,7 @@ impl RoomLists {
                 page.next = first.keys().next_back().map(|place| place.cursor());
             }
         }
-        page.rooms = self.rooms.for_display(caller.user, first.into_values().collect()).await?;
+        page.rooms = self.rooms.for_display(user, first.into_values().collect()).await?;
         Ok(page)
     }
 

@@ -1,5 +1,6 @@
 //! Sends an item when its time has come. The job may run several times, even at once: rooms recognise the repeats by their writer.
 
+use actors::session::OwnChange;
 use actors::{rooms::NewEntry, session::Refusal};
 use protocol::{Body, ErrorCode, Kind, Millis, UserId, unread::MARK_READ};
 use serde_json::Value;
@@ -76,7 +77,7 @@ impl Scheduler {
             Some(Scheduled { state: state.clone(), notice, ..stored.filter(|stored| *stored == item)? })
         };
         self.store.records().change(item.key(), settle).await?;
-        self.users.preferences_changed(user);
+        self.users.own_state_changed(user, OwnChange::Later);
         Ok(())
     }
 
@@ -89,7 +90,7 @@ impl Scheduler {
         if self.store.records().change(item.key(), advance).await?.is_none() {
             self.jobs.cancel(job).await;
         }
-        self.users.preferences_changed(item.user);
+        self.users.own_state_changed(item.user, OwnChange::Later);
         Ok(())
     }
 
@@ -114,6 +115,7 @@ impl Scheduler {
                     target: *target,
                     body,
                     trace: TraceContext::NONE,
+                    seen: Default::default(),
                 },
             )
             .await
@@ -129,7 +131,7 @@ impl Scheduler {
 
     async fn forget_sent(&self, item: &Scheduled) -> Result<(), Error> {
         self.store.records::<Scheduled>().delete(item.key()).await?;
-        self.users.preferences_changed(item.user);
+        self.users.own_state_changed(item.user, OwnChange::Later);
         Ok(())
     }
 }

@@ -446,7 +446,16 @@ impl Scene {
     ) -> Seq {
         let writer = WriterId::from_u128(self.sends.fetch_add(1, Relaxed).into());
         let body = Body::new(body).unwrap();
-        let entry = NewEntry { user: from, writer, n: 1, kind, target, body, trace: TraceContext::default() };
+        let entry = NewEntry {
+            user: from,
+            writer,
+            n: 1,
+            kind,
+            target,
+            body,
+            trace: TraceContext::default(),
+            seen: Default::default(),
+        };
         self.actors.rooms.post(room, entry).await.unwrap().0
     }
 

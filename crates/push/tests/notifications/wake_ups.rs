@@ -39,7 +39,16 @@ fn a_message_wakes_its_room_its_append_the_room_again_and_its_audience() {
         let mut tasks = Vec::new();
         for n in 1..=20 {
             let (writer, body) = (WriterId::from_u128(1), Body::text("Hello").unwrap());
-            let entry = NewEntry { user: ann, writer, n, kind: Kind::Message, target: None, body, trace };
+            let entry = NewEntry {
+                user: ann,
+                writer,
+                n,
+                kind: Kind::Message,
+                target: None,
+                body,
+                trace,
+                seen: Default::default(),
+            };
             tasks.push(tasks_until(async { scene.actors.rooms.post(room, entry).await.unwrap() }).await);
         }
         assert_eq!(tasks[10..], [4; 10], "after the first ones, which open the room: {tasks:?}");

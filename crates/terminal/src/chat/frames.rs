@@ -103,7 +103,8 @@ impl ChatState {
 
     fn resend_read_marks(&mut self) {
         let rooms = self.rooms.values().filter(|room| room.is_mark_unconfirmed);
-        let marks: Vec<_> = rooms.map(|room| Read { room: room.id, seq: room.read_seq }).collect();
+        let marks: Vec<_> =
+            rooms.map(|room| Read { room: room.id, seq: room.read_seq, thread: None }).collect();
         for mark in marks {
             self.out(Output::Frame(ClientFrame::Read(mark)));
         }

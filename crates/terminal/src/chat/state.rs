@@ -498,7 +498,7 @@ impl ChatState {
         // By the next connection, an ephemeral room may have other messages at the same positions.
         room.is_mark_unconfirmed = !room.is_ephemeral();
         (self.read_at, self.is_changed) = (now, true);
-        self.out(Output::Frame(ClientFrame::Read(Read { room: id, seq: last })));
+        self.out(Output::Frame(ClientFrame::Read(Read { room: id, seq: last, thread: None })));
         if let Some(timeline) = self.timelines.get_mut(&id).filter(|all| all.entries().count() > ENTRIES.0) {
             timeline.trim(ENTRIES.1);
         }

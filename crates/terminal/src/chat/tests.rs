@@ -337,7 +337,7 @@ fn deleted_messages_of_the_open_room_are_not_unread() {
 #[test]
 fn unread_rooms_show_their_counts_and_ctrl_g_opens_them() {
     let mut screen = Screen::new();
-    let head = Head { room: DIRECT, head: 4, unread: 3, mentions: 0 };
+    let head = Head { room: DIRECT, head: 4, unread: 3, mentions: 0, read_seq: None };
     screen.receive(ServerFrame::Heads(Heads { rooms: vec![head], threads: Vec::new() }));
     assert!(
         screen.outputs.iter().any(|output| matches!(output, Output::Notify(text) if text.contains("Bob")))

@@ -8,6 +8,7 @@ use http::{StatusCode, Uri};
 use operations::{SignedIn, credentials::Identity, notifications::QuietTimesChange, validate::Validator};
 use protocol::{ErrorCode, Millis, RoomId, UserId, input, limits};
 use serde::{Deserialize, Serialize};
+use store::{rules::notifications::quiet_times::QuietTimes, traits::notifications::NotificationSettings};
 use store::{
     rules::{
         calendar::{Weekday, Zone},
@@ -104,7 +105,7 @@ struct NotificationSettingsRequest {
 /// What you have chosen.
 #[derive(Serialize, ToSchema)]
 #[schema(as = NotificationSettings)]
-struct NotificationSettingsView {
+pub(crate) struct NotificationSettingsView {
     /// Hours without notifications; null if there are none.
     quiet_hours: Option<QuietHoursView>,
     /// Days without notifications; null if there are none.
@@ -139,6 +140,24 @@ struct RoomNotificationsView {
     muted_until: Option<Millis>,
 }
 
+impl NotificationSettingsView {
+    pub(crate) fn new(settings: NotificationSettings, times: QuietTimes, now: Millis) -> Self {
+        let rooms = settings.rooms.into_iter();
+        let rooms = rooms.filter(|(_, chosen)| *chosen != RoomNotifications::default());
+        Self {
+            quiet_hours: shown(times.localised(settings.user.quiet, now), times.hours_zone),
+            quiet_days: times
+                .days
+                .map(|quiet| QuietDaysView { days: quiet.days, time_zone: quiet.zone.into() }),
+            paused_until: Some(times.paused_until).filter(|until| *until > now),
+            show_text: settings.user.shows_text,
+            rooms: rooms
+                .map(|(room, chosen)| RoomNotificationOverride { room, chosen: chosen.into() })
+                .collect(),
+        }
+    }
+}
+
 impl From<RoomNotifications> for RoomNotificationsView {
     fn from(RoomNotifications { level, muted_until }: RoomNotifications) -> Self {
         Self { level, muted_until: Some(muted_until).filter(|until| *until > 0) }
@@ -153,15 +172,7 @@ async fn show(
     caller: SignedIn,
 ) -> Result<Answer<NotificationSettingsView>, Problem> {
     let (settings, times) = rest.notifications.settings(caller.user).await?;
-    let rooms = settings.rooms.into_iter();
-    let rooms = rooms.filter(|(_, chosen)| *chosen != RoomNotifications::default());
-    Ok(Answer(NotificationSettingsView {
-        quiet_hours: shown(times.localised(settings.user.quiet, rest.clock.now()), times.hours_zone),
-        quiet_days: times.days.map(|quiet| QuietDaysView { days: quiet.days, time_zone: quiet.zone.into() }),
-        paused_until: Some(times.paused_until).filter(|until| *until > rest.clock.now()),
-        show_text: settings.user.shows_text,
-        rooms: rooms.map(|(room, chosen)| RoomNotificationOverride { room, chosen: chosen.into() }).collect(),
-    }))
+    Ok(Answer(NotificationSettingsView::new(settings, times, rest.clock.now())))
 }
 
 /// Replace what you want to be notified of in all rooms. Your pause and your quiet days stay.

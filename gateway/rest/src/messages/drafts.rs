@@ -62,7 +62,7 @@ struct DraftVersion {
 /// An unsent message.
 #[derive(Serialize, ToSchema)]
 #[schema(as = Draft)]
-struct DraftView {
+pub(crate) struct DraftView {
     /// The room's id.
     #[schema(value_type = String)]
     room: RoomId,
@@ -80,7 +80,7 @@ struct DraftView {
 }
 
 impl DraftView {
-    fn new(room: RoomId, Draft { thread, body, version, updated_at }: Draft) -> Self {
+    pub(crate) fn new(room: RoomId, Draft { thread, body, version, updated_at }: Draft) -> Self {
         Self { room, thread, body, version, updated_at }
     }
 }

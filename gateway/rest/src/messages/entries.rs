@@ -1,6 +1,6 @@
 //! The log of a room: reading pages, adding entries, and read marks.
 
-use actors::rooms::NewEntry;
+use actors::rooms::{NewEntry, Seen};
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
 use operations::{SignedIn, room_access::DeferredRoom};
@@ -64,6 +64,13 @@ struct EntryRequest {
     writer: Option<WriterId>,
     /// Counts the entries of this `writer` in this room: 1, 2, 3, …
     n: Option<u64>,
+    /// Makes a retry safe in place of `writer` and `n`: 32 random hexadecimal digits for each entry. The server then also finds whom the
+    /// text mentions, unless the body has `mentions`, and an edit keeps the fields that it does not name.
+    #[schema(value_type = Option<String>)]
+    key: Option<WriterId>,
+    /// The last entry that you had been shown. A message moves your read mark only if no other user's message follows that entry. By
+    /// default, it moves the mark unless that would pass a mention of you.
+    seen: Option<Seq>,
 }
 
 /// The place of a new entry in the log.
@@ -127,7 +134,10 @@ async fn post(
         return Err(Problem::field("target", "required for every kind but message, which has none"));
     }
     let body = sendable_body(&request.kind, request.body)?;
-    let (writer, n) = match (request.writer, request.n) {
+    if request.key.is_some() && (request.writer.is_some() || request.n.is_some()) {
+        return Err(Problem::field("key", "takes the place of writer and n"));
+    }
+    let (writer, n) = match (request.key.or(request.writer), request.key.map_or(request.n, |_| Some(1))) {
         (Some(writer), _) if REQUEST_WRITERS.contains(&writer) => {
             return Err(Problem::field("writer", "is reserved for the server: choose a random id"));
         }
@@ -143,8 +153,12 @@ async fn post(
         target: request.target,
         body,
         trace: TraceContext::current(),
+        seen: Seen::of(caller.user, request.seen, Seen::AllButMentions),
     };
-    let (seq, at) = rest.messages.post_entry(room, entry).await?;
+    let (seq, at) = match request.key {
+        Some(_) => rest.messages.post_keyed_entry(room, entry).await?,
+        None => rest.messages.post_entry(room, entry).await?,
+    };
     Ok((StatusCode::CREATED, Answer(PostedEntry { seq, at })))
 }
 

@@ -62,7 +62,7 @@ struct FollowedThreadPage {
 /// A thread that you follow.
 #[derive(Serialize, ToSchema)]
 #[schema(as = FollowedThread)]
-struct FollowedThreadView {
+pub(crate) struct FollowedThreadView {
     /// The id of the room.
     #[schema(value_type = String)]
     room: RoomId,
@@ -80,6 +80,12 @@ struct FollowedThreadView {
     read_seq: Seq,
 }
 
+impl From<ListedThread> for FollowedThreadView {
+    fn from(ListedThread { room, root, replies, unread, last, read_seq }: ListedThread) -> Self {
+        Self { room, root, replies, unread, last, read_seq }
+    }
+}
+
 /// List the threads that you follow in your rooms. Those with unread replies are on the first pages; each page has those with the
 /// newest replies first. You follow a thread that you have begun, written in or been mentioned in, until you stop following it.
 /// A new mention makes you follow it again. Of more than 1,000 threads, the list has the newest of each room.
@@ -94,13 +100,5 @@ async fn mine(
     let filter = ThreadFilter { only_unread: unread == Some(true), room, root };
     let (Listing { items, next }, truncated) =
         rest.messages.followed_threads(caller.user, filter, cursor.as_deref(), limit).await?;
-    let view = |ListedThread { room, root, replies, unread, last, read_seq }| FollowedThreadView {
-        room,
-        root,
-        replies,
-        unread,
-        last,
-        read_seq,
-    };
-    Ok(Answer(FollowedThreadPage { items: items.into_iter().map(view).collect(), next, truncated }))
+    Ok(Answer(FollowedThreadPage { items: items.into_iter().map(Into::into).collect(), next, truncated }))
 }

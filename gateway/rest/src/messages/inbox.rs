@@ -45,7 +45,7 @@ enum InboxKind {
 /// An entry in your inbox.
 #[derive(Serialize, ToSchema)]
 #[schema(as = InboxItem)]
-struct InboxItemView {
+pub(crate) struct InboxItemView {
     kind: InboxKind,
     /// The id of the room.
     #[schema(value_type = String)]

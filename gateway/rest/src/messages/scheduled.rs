@@ -101,7 +101,7 @@ struct ScheduledUpdate {
 
 /// A message or reminder for later.
 #[derive(Serialize, ToSchema)]
-struct ScheduledItem {
+pub(crate) struct ScheduledItem {
     /// The id that you have chosen.
     #[schema(value_type = String)]
     id: RecordId,

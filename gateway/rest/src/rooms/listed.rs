@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, HashMap};
 
 use actors::rooms::{ListedRoom, is_group};
 use futures_util::{StreamExt, TryStreamExt, stream};
-use operations::room_lists::others;
+use operations::{Error, Operations, room_lists::others};
 use protocol::{UserId, entry::Visibility};
 use store::traits::members::UserRoom;
 
@@ -21,7 +21,12 @@ impl RestContext {
     /// The rooms of one user, in the same order.
     pub(super) async fn my_rooms(&self, rooms: Vec<ListedRoom>) -> Result<Vec<MyRoom>, Problem> {
         let people = &self.people_in_list(&rooms).await?;
-        stream::iter(rooms).map(|room| self.my_room(room, people)).buffered(CONCURRENT).try_collect().await
+        stream::iter(rooms)
+            .map(|room| my_room(self, room, people))
+            .buffered(CONCURRENT)
+            .err_into()
+            .try_collect()
+            .await
     }
 
     /// The profiles of the others in direct rooms and group conversations, read together.
@@ -36,32 +41,33 @@ impl RestContext {
         let profiles = self.profiles(&Vec::from_iter(ids)).await?;
         Ok(profiles.into_iter().map(|profile| (profile.id, profile)).collect())
     }
+}
 
-    pub(super) async fn my_room(
-        &self,
-        listed: ListedRoom,
-        people: &HashMap<UserId, Profile>,
-    ) -> Result<MyRoom, Problem> {
-        let others: Vec<Profile> = others(&listed).filter_map(|other| people.get(&other).cloned()).collect();
-        let invited_by = self.room_lists.inviter(&listed.mine).await?.map(Profile::from);
-        let details = self.directory.room_details(listed.mine.room.room).await?;
-        let (external_id, own) = details.map(|details| (Some(details.id), details.own)).unwrap_or_default();
-        let ListedRoom { mine: UserRoom { room, member }, position, last, .. } = listed;
-        Ok(MyRoom {
-            role: member.is_joined().then_some(member.role),
-            state: MembershipState::of(member.state),
-            head: position.map(|position| position.head),
-            unread: position.map(|position| position.unread),
-            mentions: position.map(|position| position.mentions).filter(|mentions| *mentions > 0),
-            read_seq: position.map(|position| position.read),
-            last,
-            peer: others.first().filter(|_| room.visibility == Visibility::Direct).cloned(),
-            people: is_group(room.room).then_some(others),
-            invited_by,
-            external_id,
-            data: own.data,
-            trusted: own.trusted,
-            room: room.into(),
-        })
-    }
+/// `people` has the profiles of the others in it.
+pub(crate) async fn my_room(
+    operations: &Operations,
+    listed: ListedRoom,
+    people: &HashMap<UserId, Profile>,
+) -> Result<MyRoom, Error> {
+    let others: Vec<Profile> = others(&listed).filter_map(|other| people.get(&other).cloned()).collect();
+    let invited_by = operations.room_lists.inviter(&listed.mine).await?.map(Profile::from);
+    let details = operations.directory.room_details(listed.mine.room.room).await?;
+    let (external_id, own) = details.map(|details| (Some(details.id), details.own)).unwrap_or_default();
+    let ListedRoom { mine: UserRoom { room, member }, position, last, .. } = listed;
+    Ok(MyRoom {
+        role: member.is_joined().then_some(member.role),
+        state: MembershipState::of(member.state),
+        head: position.map(|position| position.head),
+        unread: position.map(|position| position.unread),
+        mentions: position.map(|position| position.mentions).filter(|mentions| *mentions > 0),
+        read_seq: position.map(|position| position.read),
+        last,
+        peer: others.first().filter(|_| room.visibility == Visibility::Direct).cloned(),
+        people: is_group(room.room).then_some(others),
+        invited_by,
+        external_id,
+        data: own.data,
+        trusted: own.trusted,
+        room: room.into(),
+    })
 }

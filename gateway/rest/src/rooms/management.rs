@@ -191,5 +191,5 @@ pub(crate) async fn show_room(rest: &Rest, room: RoomId, caller: SignedIn) -> Re
 pub(crate) async fn room_view(rest: &Rest, access: RoomAccess, caller: SignedIn) -> Result<MyRoom, Problem> {
     let listed = rest.room_lists.describe(access).await?;
     let people = rest.people_in_list(std::slice::from_ref(&listed)).await?;
-    Ok(rest.my_room(listed, &people).await?.shown_to(caller))
+    Ok(super::listed::my_room(rest, listed, &people).await?.shown_to(caller))
 }

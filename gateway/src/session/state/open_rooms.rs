@@ -75,6 +75,11 @@ impl OpenRooms {
         self.0.iter().any(|open| open.room == room && !matches!(open.stage, Stage::Opening(_)))
     }
 
+    /// Whether the session gets the room's new entries at once.
+    pub(super) fn is_live(&self, room: RoomId) -> bool {
+        self.0.iter().any(|open| open.room == room && matches!(open.stage, Stage::Live))
+    }
+
     pub(super) fn get(&mut self, room: RoomId) -> Option<&mut Stage> {
         self.0.iter_mut().find(|open| open.room == room).map(|open| &mut open.stage)
     }

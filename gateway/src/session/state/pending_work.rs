@@ -55,7 +55,9 @@ impl PendingWork {
                 Work::Mark(mark) => Some(mark),
                 _ => None,
             });
-            if let Some(mark) = marks.into_iter().find(|mark| mark.room == new.room) {
+            if let Some(mark) =
+                marks.into_iter().find(|mark| (mark.room, mark.thread) == (new.room, new.thread))
+            {
                 mark.seq = mark.seq.max(new.seq);
                 return true;
             }

@@ -41,7 +41,7 @@ impl SessionState {
     }
 
     pub(super) fn open(&mut self, now: Now, open: Open) -> Vec<SessionAction> {
-        let Open { id, room, after, incarnation, check } = open;
+        let Open { id, room, after, incarnation, check, .. } = open;
         let refuse = |code, message: &str| {
             vec![SessionAction::error(Some(id), Some(room), Refusal::new(code, message))]
         };
@@ -54,6 +54,15 @@ impl SessionState {
         match self.opens.take(self.settings.opens, now.uptime) {
             Ok(()) => vec![self.ask(room, Some(id), after, incarnation, check)],
             Err(wait) => limited(Some(id), wait),
+        }
+    }
+
+    /// Opening a room in the view may be repeated, for more messages or for a thread.
+    pub(super) fn open_in_view(&mut self, now: Now, open: Open) -> Vec<SessionAction> {
+        let is_open = self.rooms.get(open.room).is_some();
+        match is_open.then(|| self.opens.take(self.settings.opens, now.uptime)) {
+            Some(Err(wait)) => limited(Some(open.id), wait),
+            Some(Ok(())) | None => vec![SessionAction::OpenInView { open, is_open }],
         }
     }
 

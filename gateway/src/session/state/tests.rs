@@ -56,6 +56,8 @@ fn open(id: RequestId, number: u128) -> ClientFrame {
         after: Some(5),
         incarnation: Some(INCARNATION),
         check: None,
+        messages: None,
+        thread: None,
     })
 }
 
@@ -151,6 +153,8 @@ mod frames {
             target: None,
             body: Body::text("hi").unwrap(),
             traceparent: None,
+            seen: None,
+            is_keyed: false,
         };
         assert_eq!(
             client_sends(&mut state, ClientFrame::Send(send.clone())),
@@ -220,6 +224,8 @@ mod frames {
             target: None,
             body: Body::text("hi").unwrap(),
             traceparent: None,
+            seen: None,
+            is_keyed: false,
         };
         for _ in 0..100 {
             client_sends(&mut state, ClientFrame::Send(send.clone()));
@@ -583,9 +589,9 @@ mod work {
     fn read_marks_of_a_room_that_wait_become_one() {
         let mut state = session();
         for seq in [3, 9, 5] {
-            client_sends(&mut state, ClientFrame::Read(Read { room: room(1), seq }));
+            client_sends(&mut state, ClientFrame::Read(Read { room: room(1), seq, thread: None }));
         }
-        assert_eq!(next_work(&mut state), Some(Work::Mark(Read { room: room(1), seq: 9 })));
+        assert_eq!(next_work(&mut state), Some(Work::Mark(Read { room: room(1), seq: 9, thread: None })));
         assert_eq!(next_work(&mut state), None);
     }
 
@@ -593,7 +599,7 @@ mod work {
     fn only_pages_wait_for_a_calm_outbox() {
         let mut state = session();
         client_sends(&mut state, ClientFrame::History(history(1, None)));
-        client_sends(&mut state, ClientFrame::Read(Read { room: room(1), seq: 3 }));
+        client_sends(&mut state, ClientFrame::Read(Read { room: room(1), seq: 3, thread: None }));
         assert!(matches!(state.next_work(at(0), false), Some(Work::Mark(_))));
         assert_eq!(state.next_work(at(0), false), None);
         assert_eq!(next_work(&mut state), Some(Work::Page(history(1, None))));
@@ -774,7 +780,8 @@ mod check_values {
         let mut state = session();
         for id in [7, 8] {
             let (incarnation, check) = (Some(INCARNATION), Some(POSITION.check));
-            let open = Open { id, room: room(1), after: Some(5), incarnation, check };
+            let open =
+                Open { id, room: room(1), after: Some(5), incarnation, check, messages: None, thread: None };
             let frame = SessionInput::Frame(Ok(ClientFrame::Open(open)));
             assert_eq!(state.handle(at(0), frame), [SessionAction::CheckPosition(room(1), POSITION)]);
             assert_eq!(

@@ -288,7 +288,7 @@ fn observer(tab: Arc<Tab>, round: Arc<AtomicUsize>) -> Observer {
                 _ => problem = Some(format!("{opened:?} is wrong")),
             },
             Observed::Received(ServerFrame::Heads(heads)) => {
-                for told @ Head { room, head, unread, mentions } in &heads.rooms {
+                for told @ Head { room, head, unread, mentions, .. } in &heads.rooms {
                     match room_of(*room) {
                         Some(room)
                             if (*head, *unread, *mentions) == (room.head(), room.unread(person), 0) =>

@@ -177,7 +177,19 @@ impl Database {
                 (Kind::Message, Body::text(CANARY))
             };
             let (epoch, writer, body) = (ownership.epoch(), WriterId::from_u128(0), Some(body.unwrap()));
-            Row { seq, epoch, writer, n: 0, from: AUTHOR, at, kind, target: None, body, counts: None }
+            Row {
+                seq,
+                epoch,
+                writer,
+                n: 0,
+                from: AUTHOR,
+                at,
+                kind,
+                target: None,
+                body,
+                counts: None,
+                keeps_mark: false,
+            }
         };
         let rows = (1..=room.head()).map(row).collect();
         let derived = DerivedUpdates { room: Some(record), ..DerivedUpdates::default() };

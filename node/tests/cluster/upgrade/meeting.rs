@@ -38,7 +38,15 @@ impl Participant {
     async fn enter(person: Rest, encoding: Encoding, room: RoomId) -> Self {
         let (mut socket, _) = socket(&person, encoding, BTreeMap::new()).await;
         socket
-            .send(&ClientFrame::Open(Open { id: 1, room, after: None, incarnation: None, check: None }))
+            .send(&ClientFrame::Open(Open {
+                id: 1,
+                room,
+                after: None,
+                incarnation: None,
+                check: None,
+                messages: None,
+                thread: None,
+            }))
             .await
             .unwrap();
         let (incarnation, position) = opened(&mut socket, room).await;
@@ -64,7 +72,17 @@ impl Participant {
         // A writer belongs to one user: this user has no other.
         let (room, writer, n) = (self.room, WriterId::from_u128(self.user().as_u128()), self.sent);
         let body = Body::text(&format!("{CANARY} {text}")).unwrap();
-        let send = Send { room, writer, n, kind: Kind::Message, target: None, body, traceparent: None };
+        let send = Send {
+            room,
+            writer,
+            n,
+            kind: Kind::Message,
+            target: None,
+            body,
+            traceparent: None,
+            seen: None,
+            is_keyed: false,
+        };
         self.socket.send(&ClientFrame::Send(send)).await.unwrap();
         let mut acknowledged = None;
         while acknowledged.is_none_or(|seq| self.position < seq) {
@@ -169,7 +187,10 @@ pub(super) async fn meet(here: &Server, there: &Server, meeting: u32) {
     within("a read mark", async {
         loop {
             bob.hear(alice.say("are you there?").await).await;
-            bob.socket.send(&ClientFrame::Read(Read { room: direct, seq: bob.position })).await.unwrap();
+            bob.socket
+                .send(&ClientFrame::Read(Read { room: direct, seq: bob.position, thread: None }))
+                .await
+                .unwrap();
             // On a busy machine, it is that of an earlier round.
             let mark = frame_that(&mut other, |frame| match frame {
                 ServerFrame::ReadMark(mark) => (mark.room == direct && mark.seq >= first).then_some(()),

@@ -68,6 +68,7 @@ pub(super) type LogColumns = (
     i64,
     Option<u64>,
     Option<u64>,
+    Option<bool>,
     Option<Seq>,
 );
 
@@ -85,6 +86,7 @@ pub(super) type EndColumns = (
     i64,
     Option<u64>,
     Option<u64>,
+    Option<bool>,
     Seq,
     Seq,
     Seq,
@@ -97,20 +99,22 @@ pub(super) fn bucket_end(&(seq, .., last_seq, marks_upto, member_seq): &EndColum
 
 /// Converts log rows and verifies their checksums. Also returns the static column; 0 without rows.
 pub(super) fn log_rows(room: RoomId, found: Vec<LogColumns>) -> Result<(Vec<Row>, Seq), StoreError> {
-    let of_bucket = found.last().and_then(|columns| columns.12).unwrap_or(0);
+    let of_bucket = found.last().and_then(|columns| columns.13).unwrap_or(0);
     let rows: Result<_, _> = found.into_iter().map(|columns| log_row(room, columns)).collect();
     Ok((rows?, of_bucket))
 }
 
 fn log_row(room: RoomId, columns: LogColumns) -> Result<Row, StoreError> {
-    let (seq, epoch, writer, n, from, at, kind, target, body, crc, messages, room_mentions, _) = columns;
+    let (seq, epoch, writer, n, from, at, kind, target, body, crc, messages, room_mentions, keeps_mark, _) =
+        columns;
     let corrupt = |what: &str| StoreError::Corrupt(format!("room {room}: row {seq}: {what}"));
     let body = body.filter(|text| !text.is_empty()).map(Body::from_stored).transpose();
     let body = body.map_err(|_| corrupt("its body is not JSON"))?;
     let counts = messages
         .zip(room_mentions)
         .map(|(messages, room_mentions)| MessageCounts { messages, room_mentions });
-    let row = Row { seq, epoch, writer, n, from, at, kind: Kind::from_name(&kind), target, body, counts };
+    let (kind, keeps_mark) = (Kind::from_name(&kind), keeps_mark == Some(true));
+    let row = Row { seq, epoch, writer, n, from, at, kind, target, body, counts, keeps_mark };
     if i64::from(row.checksum()) != crc {
         return Err(corrupt("its checksum is wrong"));
     }
@@ -156,6 +160,7 @@ impl SerializeRow for AppendValues<'_> {
                 i64::from(row.checksum()),
                 row.counts.map_or(MaybeUnset::Unset, |counts| MaybeUnset::Set(int(counts.messages))),
                 row.counts.map_or(MaybeUnset::Unset, |counts| MaybeUnset::Set(int(counts.room_mentions))),
+                if row.keeps_mark { MaybeUnset::Set(true) } else { MaybeUnset::Unset },
             )
                 .serialize(context, writer),
         }

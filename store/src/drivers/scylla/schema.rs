@@ -67,6 +67,7 @@ const ADDED_COLUMNS: &[(&str, &str, &str)] = &[
     ("room", "permissions", "text"),
     ("mention", "own_mentions_room", "boolean"),
     ("room_head", "expired", "bigint"),
+    ("room_log", "keeps_mark", "boolean"),
 ];
 
 /// The rows of `schema_version`.

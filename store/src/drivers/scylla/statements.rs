@@ -111,7 +111,7 @@ statements! {
          WHERE room = ? AND bucket = ? IF epoch = ? AND last_seq = ?";
     log_row: Conditional =
         "INSERT INTO {ks}.room_log (room, bucket, seq, e, writer, n, sender, at, kind, target, body, crc, messages,
-         room_mentions) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
+         room_mentions, keeps_mark) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
     // The condition is the unchanged row. An empty text marks an erased body.
     log_erase: Conditional =
         "UPDATE {ks}.room_log SET body = '', crc = ? WHERE room = ? AND bucket = ? AND seq = ? IF crc = ?";
@@ -124,21 +124,21 @@ statements! {
         "SELECT epoch, last_seq, owner, write_id, dev_upto, member_seq FROM {ks}.room_log
          WHERE room = ? AND bucket = ? LIMIT 1";
     log_after: Read =
-        "SELECT seq, e, writer, n, sender, at, kind, target, body, crc, messages, room_mentions, last_seq
+        "SELECT seq, e, writer, n, sender, at, kind, target, body, crc, messages, room_mentions, keeps_mark, last_seq
          FROM {ks}.room_log WHERE room = ? AND bucket = ? AND seq > ? AND seq <= ? ORDER BY seq ASC LIMIT ?";
     log_at: Read =
-        "SELECT seq, e, writer, n, sender, at, kind, target, body, crc, messages, room_mentions, last_seq
+        "SELECT seq, e, writer, n, sender, at, kind, target, body, crc, messages, room_mentions, keeps_mark, last_seq
          FROM {ks}.room_log WHERE room = ? AND bucket = ? AND seq IN ?";
     log_before: Read =
-        "SELECT seq, e, writer, n, sender, at, kind, target, body, crc, messages, room_mentions, last_seq
+        "SELECT seq, e, writer, n, sender, at, kind, target, body, crc, messages, room_mentions, keeps_mark, last_seq
          FROM {ks}.room_log WHERE room = ? AND bucket = ? AND seq < ? LIMIT ?";
     // Without a condition on `seq`, an empty bucket would give a row of static columns.
     log_end: Read =
-        "SELECT seq, e, writer, n, sender, at, kind, target, body, crc, messages, room_mentions, dev_upto
+        "SELECT seq, e, writer, n, sender, at, kind, target, body, crc, messages, room_mentions, keeps_mark, dev_upto
          FROM {ks}.room_log WHERE room = ? AND bucket = ? AND seq > 0 LIMIT ?";
     // With all columns of the rows, because a read repairs only what it selects.
     log_readable_end: Read =
-        "SELECT seq, e, writer, n, sender, at, kind, target, body, crc, messages, room_mentions, last_seq, dev_upto, member_seq
+        "SELECT seq, e, writer, n, sender, at, kind, target, body, crc, messages, room_mentions, keeps_mark, last_seq, dev_upto, member_seq
          FROM {ks}.room_log WHERE room = ? AND bucket = ? AND seq > 0 LIMIT ?";
     head: Read = "SELECT bucket, oldest, emptied, expired FROM {ks}.room_head WHERE room = ?";
     put_head: Upsert = "UPDATE {ks}.room_head USING TIMESTAMP ? SET bucket = ? WHERE room = ?";

@@ -153,12 +153,13 @@ pub(super) fn check_integrity(db: &Connection) -> Result<(), SqliteError> {
 
 /// SQLite checks only the structure of its pages, so this also verifies the checksum of each entry.
 pub(super) fn check_contents(db: &Connection) -> Result<Checked, SqliteError> {
-    let has_counts = db.column_exists(None, "room_log", "messages")?;
-    let columns = if has_counts {
-        LOG_COLUMNS.to_owned()
-    } else {
-        LOG_COLUMNS.replace("messages, room_mentions", "NULL, NULL")
-    };
+    // Earlier schemas lack some of the columns that the checksum does not cover.
+    let mut columns = LOG_COLUMNS.to_owned();
+    for added in ["messages", "room_mentions", "keeps_mark"] {
+        if !db.column_exists(None, "room_log", added)? {
+            columns = columns.replace(added, "NULL");
+        }
+    }
     // The rows in `arrival` may have been moved to their rooms' logs already, which a server then reads instead.
     let mut query = db.prepare(&format!(
         "SELECT {columns}, room FROM room_log UNION ALL SELECT {columns}, room FROM arrival
@@ -166,7 +167,7 @@ pub(super) fn check_contents(db: &Connection) -> Result<Checked, SqliteError> {
     ))?;
     let (mut rows, mut damaged_entries) = (query.query([])?, 0);
     while let Some(row) = rows.next()? {
-        let read = row.bits(12).and_then(|room| log_row(RoomId::from_u128(room), row));
+        let read = row.bits(13).and_then(|room| log_row(RoomId::from_u128(room), row));
         damaged_entries += u64::from(read.is_err());
     }
     Ok(Checked { contents: used_contents(db)?, damaged_entries })

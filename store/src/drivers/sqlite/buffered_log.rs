@@ -159,7 +159,7 @@ impl BufferedLog {
     fn buffer_rows(&mut self, append: &Append) -> Result<(), SqliteError> {
         let sql = format!(
             "INSERT INTO arrival (id, room, {LOG_COLUMNS}, write_id, dev_upto)
-             VALUES (?14, ?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?15, ?16)"
+             VALUES (?15, ?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14, ?16, ?17)"
         );
         if append.rows.len() > 1 {
             self.ensure_savepoint()?;
@@ -169,9 +169,9 @@ impl BufferedLog {
             let mut insert = self.db.prepare_cached(&sql)?;
             for row in &append.rows {
                 log_tables::bind_row(&mut insert, append.room, row)?;
-                insert.raw_bind_parameter(14, self.next_id)?;
-                insert.raw_bind_parameter(15, append.write_id.to_be_bytes())?;
-                insert.raw_bind_parameter(16, int(append.marks_upto))?;
+                insert.raw_bind_parameter(15, self.next_id)?;
+                insert.raw_bind_parameter(16, append.write_id.to_be_bytes())?;
+                insert.raw_bind_parameter(17, int(append.marks_upto))?;
                 insert.raw_execute()?;
                 self.next_id += 1;
             }
@@ -399,13 +399,14 @@ fn unflushed_rows(db: &Connection) -> Result<Vec<UnflushedRow>, SqliteError> {
     })
 }
 
-/// Whether to buffer an append: it is small, and changes nothing but the log and the marks of writers and authors.
+/// Whether to buffer an append: it is small, and changes nothing but the log and the marks of writers and authors. After a
+/// crash, every buffered message moves its author's read mark.
 fn is_bufferable(append: &Append) -> bool {
     let mut bodies = append.rows.iter().filter_map(|row| row.body.as_ref()).map(Body::as_json);
     bodies.clone().map(str::len).sum::<usize>() < LARGE_APPEND_BYTES
         && append.derived.has_only_marks()
-// After a crash, every buffered message moves its author's read mark.
-&& !bodies.any(|body| body.contains(MARK_READ))
+        && !bodies.any(|body| body.contains(MARK_READ))
+        && !append.rows.iter().any(|row| row.keeps_mark)
 }
 
 #[cfg(test)]

@@ -121,7 +121,7 @@ impl RowExt for rusqlite::Row<'_> {
 
 /// The columns of [`log_row`].
 pub(super) const LOG_COLUMNS: &str =
-    "seq, epoch, writer, n, sender, at, kind, target, body, crc, messages, room_mentions";
+    "seq, epoch, writer, n, sender, at, kind, target, body, crc, messages, room_mentions, keeps_mark";
 
 /// Reads a log row and verifies its checksum.
 pub(super) fn log_row(room: RoomId, row: &rusqlite::Row<'_>) -> Result<log::Row, SqliteError> {
@@ -142,6 +142,7 @@ pub(super) fn log_row(room: RoomId, row: &rusqlite::Row<'_>) -> Result<log::Row,
             (Some(messages), Some(room_mentions)) => Some(MessageCounts { messages, room_mentions }),
             _ => None,
         },
+        keeps_mark: row.optional_number(12)?.is_some(),
     };
     if i64::from(found.checksum()) != row.value::<i64>(9)? {
         return Err(corrupt("its checksum is wrong").into());

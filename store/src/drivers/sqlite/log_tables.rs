@@ -202,7 +202,7 @@ pub(super) fn erase(db: &Connection, room: RoomId, changes: &[(Seq, u32, u32)]) 
 fn insert_rows(db: &Connection, append: &Append) -> Result<(), SqliteError> {
     // Must not replace existing rows. A duplicate means that the log is inconsistent, and the constraint reports it.
     let sql = format!(
-        "INSERT INTO room_log (room, {LOG_COLUMNS}) VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13)"
+        "INSERT INTO room_log (room, {LOG_COLUMNS}) VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14)"
     );
     let mut insert = db.prepare_cached(&sql)?;
     for row in &append.rows {
@@ -212,7 +212,7 @@ fn insert_rows(db: &Connection, append: &Append) -> Result<(), SqliteError> {
     Ok(())
 }
 
-/// Binds the room and [`LOG_COLUMNS`] to the first thirteen parameters.
+/// Binds the room and [`LOG_COLUMNS`] to the first fourteen parameters.
 pub(super) fn bind_row(insert: &mut Statement<'_>, room: RoomId, row: &Row) -> Result<(), SqliteError> {
     insert.raw_bind_parameter(1, room.to_bytes())?;
     insert.raw_bind_parameter(2, int(row.seq))?;
@@ -227,6 +227,7 @@ pub(super) fn bind_row(insert: &mut Statement<'_>, room: RoomId, row: &Row) -> R
     insert.raw_bind_parameter(11, row.checksum())?;
     insert.raw_bind_parameter(12, row.counts.map(|counts| int(counts.messages)))?;
     insert.raw_bind_parameter(13, row.counts.map(|counts| int(counts.room_mentions)))?;
+    insert.raw_bind_parameter(14, row.keeps_mark.then_some(1))?;
     Ok(())
 }
 

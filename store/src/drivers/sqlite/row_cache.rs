@@ -118,6 +118,7 @@ mod tests {
             target: None,
             body: Some(Body::text(text).unwrap()),
             counts: None,
+            keeps_mark: false,
         };
         Arc::new(block_of(first).map(row).collect())
     }

@@ -316,6 +316,7 @@ mod tests {
             target: None,
             body: Some(Body::text("hello").unwrap()),
             counts: None,
+            keeps_mark: false,
         };
         let (marks, author_marks) =
             (row.mark().into_iter().collect(), row.author_mark().into_iter().collect());

@@ -96,7 +96,9 @@ pub struct InboxItem {
     /// Whether it is still new: see [`states`].
     pub is_unread: bool,
     /// Whether the entry is [unread](ReadState::is_unread) by its read mark.
-    is_after_mark: bool,
+    pub is_after_mark: bool,
+    /// Whether `is_unread` is a state of its own, which no read mark changes.
+    pub has_state: bool,
 }
 
 impl InboxItem {
@@ -138,6 +140,49 @@ pub async fn page(
         }
     }
     Ok(InboxPage { items, next: (examined < records.len()).then(|| records[examined - 1].place()) })
+}
+
+/// The newest `limit` items of one room, and all of its items that [have a state](states::page). `newest` are entries that concern
+/// the user, and whose records may not be stored yet.
+///
+/// # Errors
+/// When the store fails.
+pub async fn in_room(
+    store: &dyn Store,
+    user: UserId,
+    room: RoomId,
+    newest: &BTreeSet<Seq>,
+    limit: usize,
+    now: Millis,
+) -> Result<Vec<InboxItem>, StoreError> {
+    let (states, blocked) =
+        tokio::try_join!(ItemStates::load(store, user, room, now), store.blocked_by(user))?;
+    let mut records = Vec::new();
+    if limit > 0 {
+        records = current_records(store, user, None, MAX_ROUNDS * limit, now).await?;
+        records.retain(|record| record.room == room && !newest.contains(&record.seq));
+    }
+    if !newest.is_empty() {
+        let rows = store.rows_at(room, newest).await?;
+        let added =
+            rows.iter().rev().filter_map(InboxUpdate::of).flat_map(|update| update.records(room, Some(user)));
+        records.splice(..0, added.filter(|record| record.user == user));
+        let mut reactions = HashSet::new();
+        records.retain(|record| {
+            record.reaction.is_none_or(|change| reactions.insert(change.key) && !change.is_removal)
+        });
+    }
+    let recorded = BTreeSet::from_iter(records.iter().take(limit).map(|record| record.seq));
+    let seqs = Vec::from_iter(recorded.iter().copied().chain(states.deviating()));
+    if seqs.is_empty() {
+        return Ok(Vec::new());
+    }
+    let mut items = read_room(store, user, room, &seqs, now).await?;
+    items.retain(|InboxItem { reason, entry, is_unread, is_after_mark, has_state, .. }| {
+        let is_recorded = *reason != Reason::Message && recorded.contains(&entry.entry.seq);
+        !blocked.contains(&entry.entry.from) && (is_recorded || *has_state && (*is_unread || *is_after_mark))
+    });
+    Ok(items)
 }
 
 /// The records after a place that are neither expired nor replaced: all of them, or more than `enough`. It starts at the newest,
@@ -197,7 +242,8 @@ async fn read_room(
     let (mut items, states) =
         tokio::try_join!(items_at(readable, user, seqs), ItemStates::load(store, user, room, now))?;
     for item in &mut items {
-        item.is_unread = states.is_unread(item.entry.entry.seq).unwrap_or(item.is_after_mark);
+        let state = states.is_unread(item.entry.entry.seq);
+        (item.is_unread, item.has_state) = (state.unwrap_or(item.is_after_mark), state.is_some());
     }
     Ok(items)
 }
@@ -228,6 +274,7 @@ async fn items_at(readable: Readable<'_>, user: UserId, seqs: &[Seq]) -> Result<
             target: target.cloned(),
             is_unread: false,
             is_after_mark: false,
+            has_state: false,
         })
     };
     let mut items: Vec<InboxItem> =

@@ -93,6 +93,11 @@ impl ItemStates {
         self.items.iter().filter(|item| !item.is_passed).map(|item| item.seq)
     }
 
+    /// The items that are ticked off, and that their read marks may not have passed.
+    pub(crate) fn done(&self) -> Vec<Seq> {
+        self.items.iter().filter(|item| !item.is_unread && !item.is_passed).map(|item| item.seq).collect()
+    }
+
     /// Keeps at most [`MAX_STATES`].
     pub(crate) fn trim(&mut self) {
         let excess = self.items.len().saturating_sub(MAX_STATES);

@@ -3,10 +3,14 @@
 
 use std::collections::HashMap;
 
-use protocol::{Entry, Millis, RoomId, Seq, UserId, threads::ThreadReply, unread::marks_read};
+use protocol::{Entry, Millis, RoomId, Seq, UserId, threads::ThreadReply};
 
 use super::item_states::ItemStates;
-use crate::{Store, StoreError, rules::reading::openings::first_for_member, traits::threads::FollowedThread};
+use crate::{
+    Store, StoreError,
+    rules::reading::openings::first_for_member,
+    traits::{log::Row, threads::FollowedThread},
+};
 
 /// How far a member has read a room and its threads. The mark of a thread, and the states of inbox items, are looked up once, when
 /// they are needed.
@@ -56,12 +60,17 @@ impl<'a> ReadState<'a> {
         self.user
     }
 
-    /// Moves the room's mark to this entry if it is the member's own message there. The store derives that mark a moment later.
-    pub fn note_author(&mut self, entry: &Entry) {
-        let is_own = entry.from == self.user && entry.body.is_some();
-        if is_own && marks_read(&entry.kind, entry.target, entry.body.as_ref()) {
-            self.mark = self.mark.max(entry.seq);
+    /// Moves the room's mark to this entry if it is a message with which the member has read the room. The store derives that mark a
+    /// moment later.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub async fn note_author(&mut self, entry: &Entry) -> Result<(), StoreError> {
+        if entry.from == self.user && entry.seq > self.mark {
+            let rows = self.store.rows_at(self.room, &[entry.seq].into()).await?;
+            self.mark = rows.iter().find_map(Row::author_mark).map_or(self.mark, |mark| mark.seq);
         }
+        Ok(())
     }
 
     /// Whether a message, or a reaction in an inbox, is unread. Pass only entries that the member may read, and deleted ones without

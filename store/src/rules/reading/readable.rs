@@ -7,6 +7,7 @@ use protocol::{
     Body, Entry, Kind, Millis, RoomId, Seq, UserId,
     current::CurrentMessage,
     moderation::{PINS, Pins},
+    threads::ThreadReply,
 };
 
 use crate::{
@@ -16,10 +17,13 @@ use crate::{
         reader::{ReadAs, ReadError, lowest_readable, to_entry},
     },
     traits::{
-        log::{BucketEnd, BucketHeader, RetentionState, Row, newest_bucket, readable_end_near},
+        log::{BucketEnd, BucketHeader, RetentionState, Row, readable_end_near},
         log_index::{self, EditRecord},
     },
 };
+
+/// Entries that are read to find a room's last message if the newest one is left out.
+pub const SEARCHED_FOR_LAST: usize = 200;
 
 /// The entries of a durable room that a user may read, at the moment when it was asked.
 #[derive(Clone, Copy)]
@@ -72,7 +76,16 @@ impl<'a> Readable<'a> {
     /// # Errors
     /// When the store fails.
     pub async fn unrestricted(store: &'a dyn Store, room: RoomId) -> Result<Option<Self>, StoreError> {
-        Ok(newest_bucket(store, room).await?.map(|(_, header)| Self::whole(store, room, &header)))
+        let (hint, kept) = store.log_bounds(room).await?;
+        let whole = |end| Self { store, user: None, room, first: 1, kept: Some(kept), end: LogEnd::of(end) };
+        Ok(readable_end_near(store, room, hint).await?.map(whole))
+    }
+
+    /// The log as it was after this entry. Later deletions and erasures may apply, too.
+    #[must_use]
+    pub fn upto(self, head: Seq) -> Self {
+        let head = head.min(self.end.head);
+        Self { end: LogEnd { head, deletions_upto: self.end.deletions_upto.min(head) }, ..self }
     }
 
     /// As [`Self::of`], with `None` if the user may read nothing.
@@ -193,6 +206,29 @@ impl<'a> Readable<'a> {
     pub async fn last_message(&self) -> Result<Option<CurrentMessage>, StoreError> {
         match log_index::last_message(self.store, self.room, self.first, self.head()).await? {
             Some(seq) => Ok(self.messages(&[seq]).await?.pop()),
+            None => Ok(None),
+        }
+    }
+
+    /// As [`Self::last_message`], without the messages of some authors. It is `None` if only such messages are among the newest
+    /// [`SEARCHED_FOR_LAST`] entries up to `upto`.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub async fn last_message_without(
+        &self,
+        upto: Seq,
+        is_left_out: impl Fn(UserId) -> bool,
+    ) -> Result<Option<CurrentMessage>, StoreError> {
+        let entries =
+            self.range(upto.saturating_sub(SEARCHED_FOR_LAST as Seq), upto, SEARCHED_FOR_LAST).await?;
+        let is_shown = |entry: &&Entry| {
+            entry.body.is_some()
+                && !is_left_out(entry.from)
+                && ThreadReply::is_room_message(&entry.kind, entry.target, entry.body.as_ref())
+        };
+        match entries.iter().rfind(is_shown) {
+            Some(entry) => Ok(self.messages(&[entry.seq]).await?.pop()),
             None => Ok(None),
         }
     }

@@ -23,16 +23,16 @@ use protocol::{
 };
 
 pub(crate) use self::lists::amendments;
-pub use self::{
-    counts::abridge_reactions,
-    indexing::{BucketWatch, FullBucket},
-    lists::{participants, thread_replies, versions},
-};
 use self::{
     counts::{Moves, SPANNED_ENTRIES},
     index::{Index, seqs_of},
     indexing::classify,
     window::Window,
+};
+pub use self::{
+    counts::{abridge_items, abridge_reactions},
+    indexing::{BucketWatch, FullBucket},
+    lists::{participants, thread_replies, versions},
 };
 use crate::{
     StoreError,

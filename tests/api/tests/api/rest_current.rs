@@ -110,6 +110,7 @@ async fn an_owner_indexes_the_bucket_that_it_fills() {
             target: None,
             body: protocol::Body::empty(),
             trace: telemetry::TraceContext::NONE,
+            seen: Default::default(),
         };
         server.actors.rooms.post(room, entry).await.unwrap();
     }

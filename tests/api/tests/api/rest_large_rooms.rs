@@ -44,6 +44,7 @@ async fn arrive(server: &RestServer, room: RoomId, users: &[UserId], target: Opt
                 target,
                 body,
                 trace: TraceContext::default(),
+                seen: Default::default(),
             };
             server.actors.rooms.post(room, entry).await.unwrap();
         }

@@ -69,6 +69,7 @@ async fn a_pin_by_another_server_at_the_same_time_is_kept() {
         target: None,
         body: Body::new(&serde_json::to_value(change).unwrap()).unwrap(),
         trace: TraceContext::NONE,
+        seen: Default::default(),
     };
     server.actors.rooms.post(room, entry).await.unwrap();
     server.put(&pin(map)).by(&ann).send().await.expect(204);

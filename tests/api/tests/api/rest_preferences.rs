@@ -56,7 +56,7 @@ async fn each_change_of_profile_or_preferences_is_told() {
     server.delete("/v1/me/avatar").by(&ann).send().await.expect(204);
     server.patch(PATH).by(&ann).json(json!({ "values": { "Wrong": 1 } })).send().await.expect(400);
     server.patch(PATH).by(&ann).json(json!({ "values": { "theme": "dark" } })).send().await.expect(200);
-    let mut expected = vec![Changed { profiles: vec![ann.id], preferences: false }; 3];
-    expected.push(Changed { profiles: Vec::new(), preferences: true });
+    let mut expected = vec![Changed { profiles: vec![ann.id], preferences: false, all: false }; 3];
+    expected.push(Changed { profiles: Vec::new(), preferences: true, all: false });
     assert_eq!(socket.changes(), expected);
 }

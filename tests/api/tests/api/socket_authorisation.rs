@@ -305,6 +305,7 @@ async fn typing_heard(server: &SocketServer, client: &mut SocketClient, caller: 
         target: None,
         body: Body::text(&text).unwrap(),
         trace: TraceContext::NONE,
+        seen: Default::default(),
     };
     server.actors.rooms.post(room(ROOM), draft).await.unwrap();
     loop {

@@ -1,5 +1,6 @@
 //! The sockets of bots.
 
+use actors::session::OwnChange;
 use protocol::CloseCode;
 use rookery_gateway::Gateway;
 use serde_json::{Value, json};
@@ -99,7 +100,7 @@ async fn changes_drafts_and_receipts_reach_a_socket_without_flags_unless_it_is_f
 
     let draft = protocol::server::DraftChanged { room: order, thread: None, version: None };
     for user in [bot.id, buyer.id] {
-        server.actors.users.preferences_changed(user);
+        server.actors.users.own_state_changed(user, OwnChange::Settings);
         server.actors.users.draft_changed(user, &draft);
     }
     let seq = server.send_message(&buyer, order, "Available?").await;

@@ -1,5 +1,6 @@
 //! Who opens a socket, and what becomes of one that does not say so properly.
 
+use actors::session::OwnChange;
 use std::time::Duration;
 
 use futures_util::StreamExt;
@@ -269,7 +270,7 @@ async fn changes_reach_the_user_and_watchers_whatever_their_flags_say() {
     let mut watcher = server.client_with(json!({ "type": "identify", "token": "2", "changes": false })).await;
     watcher.send_frame(json!({ "type": "watch", "users": [user(1)] })).await;
     watcher.receive("presence").await;
-    server.actors.users.preferences_changed(user(1));
+    server.actors.users.own_state_changed(user(1), OwnChange::Settings);
     server.actors.users.profile_changed(user(1));
     assert_eq!(own.receive("changed").await, json!({ "type": "changed", "preferences": true }));
     for client in [&mut own, &mut watcher] {

@@ -28,13 +28,16 @@ pub enum Invariant {
     StaysNew,
     FirstCounts,
     MarksAnnounced,
+    ReadsOnlyShown,
+    TicksFinal,
+    ChangesAnnounced,
     Removed,
     Deleted,
 }
 
 impl Invariant {
     /// All of them.
-    pub const ALL: [Self; 22] = [
+    pub const ALL: [Self; 25] = [
         Self::NotLost,
         Self::NoDuplicate,
         Self::Dense,
@@ -55,6 +58,9 @@ impl Invariant {
         Self::StaysNew,
         Self::FirstCounts,
         Self::MarksAnnounced,
+        Self::ReadsOnlyShown,
+        Self::TicksFinal,
+        Self::ChangesAnnounced,
         Self::Removed,
         Self::Deleted,
     ];
@@ -82,6 +88,9 @@ impl Invariant {
             Self::StaysNew => "stays-new",
             Self::FirstCounts => "first-counts",
             Self::MarksAnnounced => "marks-announced",
+            Self::ReadsOnlyShown => "reads-only-shown",
+            Self::TicksFinal => "ticks-final",
+            Self::ChangesAnnounced => "changes-announced",
             Self::Removed => "removed-members",
             Self::Deleted => "deleted-bodies",
         }
@@ -126,6 +135,11 @@ impl Invariant {
                 "A connection has its first counts within 10 s, not counting the time of faults."
             }
             Self::MarksAnnounced => "Every connected device learns of its user's new read mark.",
+            Self::ReadsOnlyShown => {
+                "A message moves its author's read mark only past messages that they had been shown."
+            }
+            Self::TicksFinal => "An inbox item that was ticked off is not new again until its user says so.",
+            Self::ChangesAnnounced => "Every connected device learns of each change of its user's own state.",
             Self::Removed => "Who was removed from a room receives nothing that happened after that.",
             Self::Deleted => {
                 "The content of a deleted message is not shown to clients that may know of the deletion, and nothing else is withheld."
@@ -172,6 +186,9 @@ impl From<Promise> for Invariant {
             Promise::StaysNew => Self::StaysNew,
             Promise::FirstCounts => Self::FirstCounts,
             Promise::MarksAnnounced => Self::MarksAnnounced,
+            Promise::ReadsOnlyShown => Self::ReadsOnlyShown,
+            Promise::TicksFinal => Self::TicksFinal,
+            Promise::ChangesAnnounced => Self::ChangesAnnounced,
             Promise::Removed => Self::Removed,
         }
     }

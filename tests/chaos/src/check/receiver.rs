@@ -48,6 +48,8 @@ struct RoomCheck {
     /// How often the user joined again after a removal.
     rejoins: usize,
     read_mark: Seq,
+    /// The last message that was sent with a key.
+    keyed: Seq,
 }
 
 impl<'r> ReceiverCheck<'r> {
@@ -64,6 +66,7 @@ impl<'r> ReceiverCheck<'r> {
             asked_for_pages: Vec::new(),
             rejoins: 0,
             read_mark: 0,
+            keyed: 0,
         };
         let rooms = facts.iter().map(room).collect();
         Self {
@@ -170,6 +173,13 @@ impl<'r> ReceiverCheck<'r> {
                 self.knows(*room, *seq);
             }
             ClientEvent::Message(message) => self.message(message, findings),
+            ClientEvent::Keyed { room, seq } => {
+                let before = std::mem::replace(&mut self.rooms[*room].keyed, *seq);
+                if *seq < before {
+                    let text = format!("the message {seq} was sent after the message {before}");
+                    findings.add(Invariant::SenderOrder, self.finding(at, *room, *seq, text));
+                }
+            }
             ClientEvent::Attention(event) => self.attention.step(at, Seq::MAX, event),
             ClientEvent::ReadMark { room, seq } => {
                 findings.checked(Invariant::ReadMarks, 1);

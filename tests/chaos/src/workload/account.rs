@@ -9,10 +9,10 @@ use std::{
 use anyhow::{Result, bail};
 use client::{
     Client, Rest, Settings,
-    net::Server,
+    net::{Received, Server, Socket},
     rest::{Answer, HttpMethod},
 };
-use protocol::{Encoding, RoomId, UserId};
+use protocol::{ClientFrame, Encoding, RoomId, ServerFrame, UserId, client::Identify, view::ViewRequest};
 use rookery_test_support::Random;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
@@ -123,6 +123,25 @@ impl Account {
     /// Connects with the login session of the requests.
     pub(super) fn connect(&self, random: &mut Random) -> Client {
         Client::start(Settings::new(self.rest(), random.writer()), Instant::now())
+    }
+
+    /// Opens a bare socket with a view. Fails if the server has no views.
+    pub(super) async fn view_socket(&self, view: ViewRequest) -> Result<Socket> {
+        // This renews an expired token.
+        self.try_call(HttpMethod::GET, "/v1/me", None).await?;
+        let rest = self.rest();
+        let mut socket = Socket::connect(rest.server(), Encoding::Json, "").await?;
+        let (token, view) = (Some(rest.session().access_token.clone()), Some(Box::new(view)));
+        socket.send(&ClientFrame::Identify(Identify { token, view, ..Identify::default() })).await?;
+        loop {
+            match socket.receive().await {
+                Received::Frame(frame) if matches!(&*frame, ServerFrame::Welcome(welcome) if welcome.view) => {
+                    return Ok(socket);
+                }
+                Received::Alive => {}
+                other => bail!("no welcome with a view, but {other:?}"),
+            }
+        }
     }
 
     fn rest(&self) -> Rest {

@@ -222,7 +222,7 @@ pub(super) async fn live(
         let position = client.position(room).unwrap_or(0);
         requests += 1;
         match random.below(40) {
-            0..12 => _ = client.request(ClientFrame::Read(Read { room, seq: position })),
+            0..12 => _ = client.request(ClientFrame::Read(Read { room, seq: position, thread: None })),
             12..18 => _ = client.request(ClientFrame::Typing(Typing { room })),
             18..26 => {
                 // Half of the pages have a message that was just deleted, while the tables may still lack its deletion.

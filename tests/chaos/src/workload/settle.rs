@@ -15,6 +15,7 @@ use protocol::{Entry, Seq, limits, server::Page};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::{
+    account::Account,
     participant::{Participant, watch_again},
     recording::Rooms,
 };
@@ -97,7 +98,7 @@ pub(super) async fn read_logs(
         let mut count = 0;
         let asks = || recorder.record(ClientEvent::Asks { room, page: true });
         let member = participants.iter().find(|one| one.wanted().contains(&room));
-        let head = read_log(member.context("a room without members")?, rooms, room, asks, |page| {
+        let head = read_log(&member.context("a room without members")?.account, rooms, room, asks, |page| {
             let entries: Vec<_> = page.entries.iter().map(Received::of).collect();
             count += entries.len() as u64;
             recorder.record(ClientEvent::Page { room, head: page.head, fills: false, entries });
@@ -110,12 +111,18 @@ pub(super) async fn read_logs(
 }
 
 /// Writes the same as stored logs. The API does not say in which epoch an entry was written, and names writer and number only to
-/// the entry's author: so every member reads the log.
-pub(super) async fn write_logs(participants: &[Participant], rooms: &Rooms, path: &Path) -> Result<()> {
+/// the entry's author: so every member who sends reads the log. `watchers` are in all rooms that are not direct.
+pub(super) async fn write_logs(
+    participants: &[Participant],
+    watchers: &[&Account],
+    rooms: &Rooms,
+    path: &Path,
+) -> Result<()> {
     let mut file = BufWriter::new(File::create(path)?);
     for room in 0..rooms.len() {
         let mut log: BTreeMap<Seq, Entry> = BTreeMap::new();
-        for member in participants.iter().filter(|one| one.wanted().contains(&room)) {
+        let members = participants.iter().filter(|one| one.wanted().contains(&room)).map(|one| &*one.account);
+        for member in members.chain(watchers.iter().copied().filter(|_| !rooms.is_direct(room))) {
             let note = |page: &Page| {
                 for entry in &page.entries {
                     if entry.writer.is_some() || !log.contains_key(&entry.seq) {
@@ -137,7 +144,7 @@ pub(super) async fn write_logs(participants: &[Participant], rooms: &Rooms, path
 
 /// Reads a log page by page; gives its newest entry.
 async fn read_log(
-    member: &Participant,
+    member: &Account,
     rooms: &Rooms,
     room: usize,
     asks: impl Fn(),
@@ -148,7 +155,7 @@ async fn read_log(
         asks();
         let path =
             format!("/v1/rooms/{}/entries?after={after}&limit={}", rooms.id(room), limits::PAGE_ENTRIES);
-        let page: Page = member.account.call(HttpMethod::GET, &path, None).await?.parse()?;
+        let page: Page = member.call(HttpMethod::GET, &path, None).await?.parse()?;
         read(&page)?;
         let last = page.entries.last().map_or(page.head, |last| last.seq);
         ensure!(last > after || page.head <= after, "a page has no new entries after {after}");

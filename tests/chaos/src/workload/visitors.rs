@@ -89,7 +89,7 @@ async fn chat(visitors: &[Visitor], room: RoomId) -> Result<()> {
         let seq = speaker.say(room, json!({ "text": "Hello", "mentions": { "users": users } })).await?;
         for Visitor { client, .. } in visitors {
             client.wait_caught_up(room, seq).await?;
-            client.request(ClientFrame::Read(Read { room, seq }));
+            client.request(ClientFrame::Read(Read { room, seq, thread: None }));
         }
     }
     Ok(())

@@ -107,7 +107,7 @@ impl Watcher {
                 self.keep(room, std::mem::replace(mark, seq), seq, &mut random).await;
             }
             self.record(&Event::Reads { room: self.rooms.index(room), seq });
-            self.devices[0].client.request(ClientFrame::Read(Read { room, seq }));
+            self.devices[0].client.request(ClientFrame::Read(Read { room, seq, thread: None }));
         }
     }
 
@@ -126,7 +126,11 @@ impl Watcher {
             let (seq, cleared) = (*random.pick(left), oldest.last().copied().unwrap_or(0));
             self.record(&Event::Ticks { room, seq });
             self.record(&Event::Clears { room, upto: cleared });
+            let asked_at = self.devices[0].recorder.now();
             change(json!({ "done_upto": cleared, "done": [seq] })).await;
+            self.record(&Event::Changes { asked_at });
+            // As a request that arrives late.
+            change(json!({ "keep": { "after": seq - 1, "upto": seq } })).await;
         }
     }
 

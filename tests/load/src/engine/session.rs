@@ -276,7 +276,15 @@ impl UserSession {
 
     fn open(&mut self, room: RoomId) {
         let id = self.next_id();
-        self.requests.push(ClientFrame::Open(Open { id, room, after: None, incarnation: None, check: None }));
+        self.requests.push(ClientFrame::Open(Open {
+            id,
+            room,
+            after: None,
+            incarnation: None,
+            check: None,
+            messages: None,
+            thread: None,
+        }));
     }
 
     fn next_id(&mut self) -> RequestId {

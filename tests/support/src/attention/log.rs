@@ -1,7 +1,7 @@
 //! What a room's log means for the counts of one user.
 
 use std::{
-    collections::{BTreeMap, HashMap},
+    collections::{BTreeMap, BTreeSet, HashMap},
     ops::RangeInclusive,
 };
 
@@ -32,6 +32,7 @@ pub struct Log {
     /// The messages that the room shows, and those of them that mention everybody.
     pub(super) messages: Vec<Seq>,
     room_mentions: Vec<Seq>,
+    authors: HashMap<Seq, UserId>,
     /// The messages whose bodies are erased. They may have mentioned anybody.
     erased: Vec<Seq>,
     /// The first deletion of each deleted entry.
@@ -43,13 +44,20 @@ pub struct Log {
 pub(super) struct UserFacts {
     /// The messages that mention the user by name.
     mentions: Vec<Seq>,
-    /// The user's messages that have left their read mark where it was.
+    /// The user's messages that may have left their read mark where it was.
     own: Vec<Seq>,
+    /// The field `shown` of the user's messages: the last entry that their device had when it wrote them.
+    pub(super) shown: BTreeMap<Seq, Seq>,
     /// The user's joins and other messages, each of which is a read mark.
     pub(super) marks: Vec<Seq>,
     pub(super) last_join: Seq,
     /// From each removal to the next join.
     pub(super) absences: Vec<(Seq, Seq)>,
+}
+
+#[derive(serde::Deserialize)]
+struct Shown {
+    shown: Seq,
 }
 
 fn between(seqs: &[Seq], after: Seq, upto: Seq) -> &[Seq] {
@@ -73,13 +81,24 @@ impl Log {
             return;
         }
         self.messages.push(seq);
+        self.authors.insert(seq, from);
         self.erased.extend(body.is_none().then_some(seq));
         let mentions = body.as_ref().and_then(|body| Mentions::of(kind, body)).unwrap_or_default();
         self.room_mentions.extend(mentions.room.then_some(seq));
         mentions.by_name(from).for_each(|user| self.users.entry(user).or_default().mentions.push(seq));
         let author = self.users.entry(from).or_default();
         author.marks.extend(marks_read(kind, target, body.as_ref()).then_some(seq));
-        author.own.extend(body.as_ref().is_some_and(keeps_read_mark).then_some(seq));
+        let shown = body.as_ref().and_then(|body| body.parse::<Shown>().ok()).map(|body| (seq, body.shown));
+        author.own.extend((shown.is_some() || body.as_ref().is_some_and(keeps_read_mark)).then_some(seq));
+        author.shown.extend(shown);
+    }
+
+    /// The messages of others that this message of the user would skip if it moved their read mark. They had read up to `mark`.
+    pub(super) fn skipped_by(&self, user: UserId, seq: Seq, mark: Seq) -> u64 {
+        let facts = self.user(user);
+        let Some(shown) = facts.shown.get(&seq) else { return 0 };
+        let is_of_others = |seq: &&Seq| !self.deleted.contains_key(seq) && self.authors[seq] != user;
+        between(&self.messages, mark.max(*shown), seq).iter().filter(is_of_others).count() as u64
     }
 
     pub(super) fn head(&self) -> Seq {
@@ -90,6 +109,7 @@ impl Log {
         static NONE: UserFacts = UserFacts {
             mentions: Vec::new(),
             own: Vec::new(),
+            shown: BTreeMap::new(),
             marks: Vec::new(),
             last_join: 0,
             absences: Vec::new(),
@@ -98,26 +118,35 @@ impl Log {
     }
 
     /// The messages between two entries that are news for a user, and those of them that mention the user or everybody.
-    pub(super) fn news(&self, user: UserId, after: Seq, upto: Seq) -> (u64, Vec<Seq>) {
+    pub(super) fn news(
+        &self,
+        user: UserId,
+        ticked: &BTreeSet<Seq>,
+        after: Seq,
+        upto: Seq,
+    ) -> (u64, Vec<Seq>) {
         let UserFacts { mentions, own, .. } = self.user(user);
-        let is_news = |seq: &&Seq| !self.deleted.contains_key(seq) && own.binary_search(seq).is_err();
+        let is_news = |seq: &&Seq| {
+            !self.deleted.contains_key(seq) && own.binary_search(seq).is_err() && !ticked.contains(seq)
+        };
         let mentions = between(mentions, after, upto).iter().chain(between(&self.room_mentions, after, upto));
         let mut mentions = Vec::from_iter(mentions.filter(is_news).copied());
         mentions.sort_unstable();
         (between(&self.messages, after, upto).iter().filter(is_news).count() as u64, mentions)
     }
 
-    /// The counts of unread messages and of mentions that follow from a mark, one of these heads, and deletions that existed. During
+    /// The counts of unread messages and of mentions that follow from a mark, one of these heads, and deletions and ticks that existed. During
     /// faults a server may also lack mentions by name. Unless `is_calm`, it may have missed any deletion.
     pub(super) fn allowed(
         &self,
         user: UserId,
+        ticked: &BTreeSet<Seq>,
         mark: Seq,
         heads: &RangeInclusive<Seq>,
         is_calm: bool,
     ) -> [RangeInclusive<u64>; 2] {
         let (lowest, highest) = (*heads.start(), *heads.end());
-        let (fewest, mentions) = self.news(user, mark, lowest);
+        let (fewest, mentions) = self.news(user, ticked, mark, lowest);
         let time = |seq: Seq| self.entries.get(&seq).map_or(0, |(at, _)| *at);
         let is_known = |by: &Seq| is_calm && *by <= lowest && time(*by) + DELETION_LAG <= time(lowest);
         let most = |seqs: &[Seq]| {

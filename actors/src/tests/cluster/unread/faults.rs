@@ -1,5 +1,6 @@
 //! Whatever happens to rooms, links and nodes, sessions are shown what the store would count.
 
+use crate::session::OwnChange;
 use protocol::server::DraftChanged;
 use rookery_test_support::Random;
 use store::{Members, RoomLog, rules::removal::retention::RetentionPolicy, traits::log::BUCKET_ROWS};
@@ -219,12 +220,12 @@ async fn changes_that_a_failed_home_has_not_passed_on_reach_the_users_devices() 
     cluster.place(&[peer(3)]);
     cluster.place(&[peer(3)]); // so that no home has just moved
     let bob = cluster.device(1, BOB).await;
-    cluster.at(2).users.preferences_changed(BOB);
+    cluster.at(2).users.own_state_changed(BOB, OwnChange::Settings);
     sleep(SETTLE).await;
     cluster.net.cut(peer(1), peer(3), Cut::Loses);
     let draft = DraftChanged { room: room(0), thread: None, version: None };
     cluster.at(2).users.draft_changed(BOB, &draft);
-    cluster.at(2).users.preferences_changed(BOB);
+    cluster.at(2).users.own_state_changed(BOB, OwnChange::Settings);
     sleep(Duration::from_secs(1)).await;
     let heard = || (bob.sees.drafts.lock().unwrap().len(), bob.sees.changes.lock().unwrap().len());
     assert_eq!(heard(), (0, 1));

@@ -20,14 +20,15 @@ impl UnreadState {
         }
     }
 
-    /// Tells the sessions of other users that have such a room open.
+    /// Tells the sessions of other users that have such a room open, or may have it in their view.
     pub(crate) fn profile_changed(&self, author: UserId, out: &mut Vec<Output>) {
-        let changed = ServerFrame::Changed(Changed { profiles: vec![author], preferences: false });
+        let changed =
+            ServerFrame::Changed(Changed { profiles: vec![author], preferences: false, all: false });
         let from = self.authors.range((author, RoomId::from_u128(0))..);
         for (_, room) in from.take_while(|(user, _)| *user == author) {
             let members = self.rooms.get(room).into_iter().flat_map(|watched| &watched.members);
             let sessions = members.filter(|user| **user != author).flat_map(|user| self.told_sessions(*user));
-            let readers = sessions.filter(|to| to.open.contains(room));
+            let readers = sessions.filter(|to| to.wants_view || to.open.contains(room));
             out.extend(
                 readers.map(|to| Output::Push(to.session.clone(), changed.clone(), FrameClass::Ephemeral)),
             );

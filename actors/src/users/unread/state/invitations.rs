@@ -82,6 +82,6 @@ impl UnreadState {
 }
 
 fn push(to: &UnreadSession, room: RoomId, head: Seq) -> Output {
-    let frame = heads_frame(vec![Head { room, head, unread: 0, mentions: 0 }]);
+    let frame = heads_frame(vec![Head { room, head, unread: 0, mentions: 0, read_seq: None }]);
     Output::Push(to.session.clone(), frame, FrameClass::Answer)
 }

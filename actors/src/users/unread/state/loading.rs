@@ -7,7 +7,7 @@ use std::collections::{HashMap, HashSet};
 
 use protocol::{ErrorCode, RoomId, Seq, SessionId, UserId};
 
-use super::{Detail, Output, UnreadSession, UnreadState};
+use super::{Detail, Output, UnreadSession, UnreadState, exclusions::blocks_frame};
 use crate::{
     session::{Session, StartGuard},
     users::unread::query::{LoadedUser, Query, Scope},
@@ -25,7 +25,8 @@ impl UnreadState {
     /// Adds a session. It gets the heads of its rooms as soon as they are known, and keeps the guard until all are.
     pub(crate) fn connect(&mut self, session: Session, starting: StartGuard, out: &mut Vec<Output>) {
         let (user, id, outbox) = (session.user, session.id, &*session.outbox);
-        let (detail, wants_totals) = (Detail::wanted_by(outbox), outbox.wants_totals());
+        let (detail, wants_totals, wants_view) =
+            (Detail::wanted_by(outbox), outbox.wants_totals(), outbox.wants_view());
         self.events += 1;
         let connected = self.users.entry(user).or_default();
         connected.sessions.retain(|other| other.session.id != id);
@@ -37,6 +38,7 @@ impl UnreadState {
             open: Vec::new(),
             detail,
             wants_totals,
+            wants_view,
             waits_since,
             starting,
         });
@@ -74,7 +76,7 @@ impl UnreadState {
     /// `None` if a load is under way, or the user has left.
     pub(super) fn begin_load(&mut self, user: UserId, scope: Scope) -> Option<Query> {
         let connected = self.users.get_mut(&user).filter(|connected| connected.load.is_none())?;
-        let scope = if connected.has_waiting_session() { Scope::Mentions } else { scope };
+        let scope = if connected.has_waiting_session() { scope.max(Scope::Mentions) } else { scope };
         self.events += 1;
         let number = self.events;
         connected.load =
@@ -145,16 +147,23 @@ impl UnreadState {
                 self.owe_head(user, room);
             }
         }
+        if let Some(exclusions) = loaded.exclusions {
+            self.exclusions_found(user, exclusions, out);
+        }
+        if load.scope == Scope::AfterLoss {
+            self.tell_of_unknown_changes(user, out);
+        }
     }
 
     /// Owes their first counts to the sessions that have waited since before this event.
     fn serve_waiting(&mut self, user: UserId, before: u64, out: &mut Vec<Output>) {
         let Some(connected) = self.users.get_mut(&user) else { return };
         let has_many_rooms = connected.has_many_rooms();
+        let blocked = connected.exclusions.as_ref().map_or(&[][..], |exclusions| exclusions.blocked());
         let served = connected.sessions.iter_mut().filter_map(|to| {
-            to.waits_since
-                .take_if(|since| *since < before)
-                .map(|_| (to.session.id, to.wants_totals && has_many_rooms))
+            to.waits_since.take_if(|since| *since < before)?;
+            out.extend((!blocked.is_empty()).then(|| blocks_frame(to, blocked)));
+            Some((to.session.id, to.gets_totals(has_many_rooms)))
         });
         let served = Vec::from_iter(served);
         if !served.is_empty() && !self.is_alone {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use protocol::{ErrorCode, RoomId, Seq, UserId, entry::Durability, server::Head};
 use store::{rules::read_marks::log_summary::RecentMentions, traits::log::LogCounts};
 
-use super::{Output, UnreadState};
+use super::{Missing, Output, UnreadState};
 use crate::{
     messages::ReadPosition,
     room_counts::RoomCounts,
@@ -19,11 +19,13 @@ const OWNER_RETRIES: u8 = 15;
 impl UnreadState {
     /// A member's count. If it is not known, it is looked up.
     pub(super) fn count_or_ask(&mut self, user: UserId, room: RoomId) -> Option<Head> {
-        let head = self.count(user, self.membership(user, room)?);
-        if head.is_none() {
-            self.ask(user, room);
+        let membership = self.membership(user, room)?;
+        match self.count(user, membership) {
+            Ok(head) => return Some(head),
+            Err(Missing::Summary) => self.ask(user, room),
+            Err(Missing::Excluded) => self.screen(user, membership),
         }
-        head
+        None
     }
 
     /// One lookup at a time for each member, or they would pile up while the store is slow.

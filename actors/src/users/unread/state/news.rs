@@ -85,6 +85,7 @@ impl UnreadState {
     /// Sends what has changed since the last time.
     pub(crate) fn send_news(&mut self, out: &mut Vec<Output>) {
         self.round += 1;
+        self.catch_up_screens();
         let due = self.take_due_rooms();
         self.send_with_entries(due, out);
     }
@@ -137,13 +138,14 @@ impl UnreadState {
                 let Some(membership) = sessions.peek().and_then(|_| self.membership(user, room)) else {
                     continue;
                 };
-                let head = self.count(user, membership);
+                let (head, blocked) = (self.count(user, membership).ok(), self.blocked_by(user));
                 for (to, after) in sessions {
                     let (_, entries, heads) =
                         by_session.entry(to.session.id).or_insert((&to.session, Vec::new(), Vec::new()));
-                    entries
-                        .extend(frames.as_mut().and_then(|frames| frames.for_reader(user, after, to.detail)));
-                    heads.extend(head);
+                    entries.extend(
+                        frames.as_mut().and_then(|frames| frames.for_reader(user, blocked, after, to.detail)),
+                    );
+                    heads.extend(head.map(|head| to.head(head, membership.mark.seq)));
                     uncounted.extend(head.is_none().then_some((user, to.session.id, room)));
                 }
             }
@@ -162,7 +164,7 @@ impl UnreadState {
     pub(super) fn owe_heads(&mut self, uncounted: Vec<(UserId, SessionId, RoomId)>) {
         for (user, session, room) in uncounted {
             self.owe_head_to(user, session, room);
-            self.ask(user, room);
+            self.count_or_ask(user, room);
         }
     }
 }

@@ -45,8 +45,15 @@ impl UnreadState {
         sessions.into_iter().for_each(|session| self.owe_head_to(user, session, room));
     }
 
+    pub(super) fn owe_head_to_views(&mut self, user: UserId, room: RoomId) {
+        let sessions =
+            Vec::from_iter(self.told_sessions(user).filter(|to| to.wants_view).map(|to| to.session.id));
+        sessions.into_iter().for_each(|session| self.owe_head_to(user, session, room));
+    }
+
     /// Also to sessions that wait for their rooms.
     pub(super) fn owe_mark(&mut self, user: UserId, room: RoomId) {
+        self.owe_head_to_views(user, room);
         for to in self.users.get(&user).into_iter().flat_map(|connected| &connected.sessions) {
             self.owed.entry((user, to.session.id)).or_default().marks.insert(room);
         }
@@ -55,6 +62,9 @@ impl UnreadState {
     /// Tells these users what is new in a thread.
     pub(crate) fn thread(&mut self, users: &[UserId], thread: ThreadHead, out: &mut Vec<Output>) {
         for &user in users {
+            // The new reply may be of a blocked user.
+            let thread =
+                ThreadHead { head: thread.head.filter(|_| self.blocked_by(user).is_empty()), ..thread };
             for session in Vec::from_iter(self.told_sessions(user).map(|to| to.session.id)) {
                 let threads = &mut self.owed.entry((user, session)).or_default().threads;
                 threads.extend((threads.len() < MAX_THREADS).then_some(thread));
@@ -94,8 +104,8 @@ impl UnreadState {
             // The news bring such a head after its entries.
             let follows = |room: &RoomId| !to.open.contains(room) && self.awaits_entries(*room, to.detail);
             owed.heads.retain(|room| owed.is_first || !follows(room));
-            let session = to.session.clone();
-            let frames = self.take_frames(user, &mut owed);
+            let (session, has_marks) = (to.session.clone(), to.wants_view);
+            let frames = self.take_frames(user, &mut owed, has_marks);
             out.extend(frames.into_iter().map(|(frame, class)| Output::Push(session.clone(), frame, class)));
         }
         if owed.heads.len() + owed.marks.len() + owed.threads.len() + owed.backlog.len() > 0 {
@@ -103,9 +113,16 @@ impl UnreadState {
         }
     }
 
-    fn take_frames(&mut self, user: UserId, owed: &mut Owed) -> Vec<(ServerFrame, FrameClass)> {
+    /// `has_marks`: whether heads come with their read marks.
+    fn take_frames(
+        &mut self,
+        user: UserId,
+        owed: &mut Owed,
+        has_marks: bool,
+    ) -> Vec<(ServerFrame, FrameClass)> {
         let (mut heads, mut frames) = (Vec::new(), Vec::new());
-        owed.heads.retain(|room| self.has_to_wait(user, *room, |head, _| heads.push(head)));
+        let shown = |head, mark| Head { read_seq: has_marks.then_some(mark), ..head };
+        owed.heads.retain(|room| self.has_to_wait(user, *room, |head, mark| heads.push(shown(head, mark))));
         if !heads.is_empty() {
             let class =
                 if std::mem::take(&mut owed.is_first) { FrameClass::Answer } else { FrameClass::Ephemeral };
@@ -121,9 +138,9 @@ impl UnreadState {
         });
         // News of a thread comes with the counts of its room.
         owed.threads.retain(|thread| {
-            self.has_to_wait(user, thread.room, |head, _| {
+            self.has_to_wait(user, thread.room, |head, mark| {
                 frames.push((
-                    ServerFrame::Heads(Heads { rooms: vec![head], threads: vec![*thread] }),
+                    ServerFrame::Heads(Heads { rooms: vec![shown(head, mark)], threads: vec![*thread] }),
                     FrameClass::Ephemeral,
                 ));
             })

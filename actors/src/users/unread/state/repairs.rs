@@ -1,7 +1,7 @@
 //! Reads again what lost announcements would have said. Few repairs run at a time, so new sessions hardly wait for them.
 //!
-//! A room is looked up if its updates have a gap, or if a failed node may have owned it. That node may also have stored a membership or
-//! a read mark of any user, so these are read for all of them. Their mentions are read only if a lookup shows that some may be missing.
+//! A room is looked up if its updates have a gap, or if a failed node may have owned it. That node may also have stored a change of
+//! any user, so all of them are read again.
 
 use std::{
     collections::{HashMap, HashSet, VecDeque},
@@ -123,7 +123,7 @@ impl UnreadState {
                 self.repairs.add_room(*room, Some(now));
             }
         }
-        self.users.keys().for_each(|user| self.repairs.add_user(*user, Scope::Memberships, false));
+        self.users.keys().for_each(|user| self.repairs.add_user(*user, Scope::AfterLoss, false));
     }
 
     /// A user's home did not know of this node, and so has passed no read marks on to it.

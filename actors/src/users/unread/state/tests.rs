@@ -348,8 +348,10 @@ fn a_reply_in_a_thread_is_told_although_the_count_of_its_room_is_being_looked_up
     let mut state = UnreadState::with_reader();
     let (asked, thread) = (state.read(4), ThreadHead { room: ROOM, root: 2, head: Some(5), read: None });
     assert_eq!(state.step(|state, out| state.thread(&[USER], thread, out)), Effects::default());
-    let told =
-        Heads { rooms: vec![Head { room: ROOM, head: 5, unread: 1, mentions: 0 }], threads: vec![thread] };
+    let told = Heads {
+        rooms: vec![Head { room: ROOM, head: 5, unread: 1, mentions: 0, read_seq: None }],
+        threads: vec![thread],
+    };
     assert!(state.counted(&asked, 5).frames.contains(&(1, ServerFrame::Heads(told))));
 }
 

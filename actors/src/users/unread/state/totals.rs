@@ -54,7 +54,7 @@ impl UnreadState {
     /// Begins to send totals if the user has many rooms now, and a session has asked for them.
     pub(super) fn start_totals(&mut self, user: UserId) {
         let Some(connected) = self.users.get(&user) else { return };
-        if connected.has_many_rooms() && connected.sessions.iter().any(|session| session.wants_totals) {
+        if connected.sessions.iter().any(|session| session.gets_totals(connected.has_many_rooms())) {
             self.totals.users.entry(user).or_default();
         }
     }
@@ -99,7 +99,7 @@ impl UnreadState {
         let Some(summed) = self.totals.users.get_mut(&user) else { return };
         summed.progress = progress;
         if progress == Progress::Current && summed.sent.replace(totals) != Some(totals) {
-            let sessions = self.told_sessions(user).filter(|to| to.wants_totals);
+            let sessions = self.told_sessions(user).filter(|to| to.wants_totals || to.wants_view);
             out.extend(
                 sessions.map(|to| {
                     Output::Push(to.session.clone(), ServerFrame::Totals(totals), FrameClass::Answer)

@@ -162,13 +162,11 @@ pub async fn page(
     Ok(StatesPage { items, next: None })
 }
 
-/// An item of a blocked user is never new. If it is done it is listed, because the counts of its room include it.
 fn with_states(items: Vec<InboxItem>, states: &ItemStates, blocked: &[UserId]) -> Vec<InboxItem> {
     let with_state = |item: InboxItem| {
         let is_unread = states.is_unread(item.entry.entry.seq)?;
-        let is_listed =
-            if is_unread { !blocked.contains(&item.entry.entry.from) } else { item.is_after_mark };
-        is_listed.then_some(InboxItem { is_unread, ..item })
+        let is_listed = (is_unread || item.is_after_mark) && !blocked.contains(&item.entry.entry.from);
+        is_listed.then_some(InboxItem { is_unread, has_state: true, ..item })
     };
     items.into_iter().filter_map(with_state).collect()
 }

@@ -6,7 +6,7 @@ use protocol::{
     Entry, Kind, Seq, UserId,
     limits::PAGE_ENTRIES,
     moderation::BY_ADMINISTRATOR,
-    timeline::{MemberRun, TimelinePage},
+    timeline::{MemberRun, TimelineItem, TimelinePage},
 };
 use serde_json::Value;
 
@@ -29,7 +29,15 @@ fn names_for(lists: usize) -> usize {
 
 /// Shortens the users of a page's reactions to the first few, or to the first `named`. The reader stays among them.
 pub fn abridge_reactions(page: &mut TimelinePage, reader: UserId, named: Option<usize>) {
-    let items = page.items.iter_mut().chain(&mut page.quoted).chain(&mut page.root);
+    abridge_items(page.items.iter_mut().chain(&mut page.quoted).chain(&mut page.root), reader, named);
+}
+
+/// As [`abridge_reactions`], for any items.
+pub fn abridge_items<'a>(
+    items: impl Iterator<Item = &'a mut TimelineItem>,
+    reader: UserId,
+    named: Option<usize>,
+) {
     let mut reactions: Vec<_> = items.flat_map(|item| &mut item.reactions).collect();
     if named.is_none() {
         let users: BTreeSet<UserId> =

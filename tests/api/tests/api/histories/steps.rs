@@ -164,10 +164,19 @@ pub(super) async fn append_all(
         let posts = batch.iter().zip(first_writer..).map(|((kind, target, body), writer)| {
             let (writer, body) = (WriterId::from_u128(writer), Body::new(body).unwrap());
             let trace = telemetry::TraceContext::NONE;
-            server
-                .actors
-                .rooms
-                .post(room, NewEntry { user, writer, n, kind: kind.clone(), target: *target, body, trace })
+            server.actors.rooms.post(
+                room,
+                NewEntry {
+                    user,
+                    writer,
+                    n,
+                    kind: kind.clone(),
+                    target: *target,
+                    body,
+                    trace,
+                    seen: Default::default(),
+                },
+            )
         });
         for posted in join_all(posts).await {
             posted.unwrap();

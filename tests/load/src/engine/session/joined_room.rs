@@ -63,6 +63,8 @@ impl JoinedRoom {
             target: pending.target,
             body: pending.body.clone(),
             traceparent: None,
+            seen: None,
+            is_keyed: false,
         }))
     }
 

@@ -163,7 +163,7 @@ impl WebClient {
             return None;
         }
         (self.read_seq, self.read_due, self.read_not_before) = (seq, None, now + READ_EVERY);
-        Some(ClientFrame::Read(Read { room: open.stream.room, seq }))
+        Some(ClientFrame::Read(Read { room: open.stream.room, seq, thread: None }))
     }
 
     /// The room whose preview is due, and the number of entries to request.
