@@ -57,3 +57,9 @@ test("a response does not bring back replies that this page has read since", asy
   threads.seen("yard", 1, 12, 0);
   expect((await counted()).unread).toBe(0);
 });
+
+test("the threads are loaded again when a failed server may have changed them", async () => {
+  serverHas(3);
+  rookery.connection["emit"]("frame", { type: "changed", preferences: true, all: true });
+  expect((await counted()).unread).toBe(3);
+});

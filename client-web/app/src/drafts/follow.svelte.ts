@@ -63,6 +63,7 @@ export function followDrafts(): void {
     const stops = [
       drafts.onwrite((place, isInOtherTab) => untrack(() => sync.changed(place, isInOtherTab))),
       rookery.connection.on("frame", (frame) => frame.type === "draft" && sync.announced(frame)),
+      rookery.connection.on("frame", (frame) => frame.type === "changed" && frame.all && sync.connected()),
       rookery.connection.on("awake", () => sync.wake()),
       on(window, "blur", () => sync.flush()),
       on(document, "visibilitychange", () => document.hidden && sync.flush()),

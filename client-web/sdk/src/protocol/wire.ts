@@ -213,6 +213,17 @@ export type ClientFrame =
   | { type: "close"; id: number; room: Id }
   | SendFrame
   | { type: "history"; id: number; room: Id; from?: HistoryFrom; limit?: number }
+  /** Says which lists the client shows. This SDK does not send it. */
+  | {
+      type: "view";
+      rooms?: number;
+      inbox?: number;
+      threads?: number;
+      drafts?: boolean;
+      later?: boolean;
+      settings?: boolean;
+      known?: string[];
+    }
   | { type: "read"; room: Id; seq: Seq }
   | { type: "typing"; room: Id }
   | { type: "watch"; users: Id[] }
@@ -376,6 +387,18 @@ export interface Changed {
   type: "changed";
   profiles?: Id[];
   preferences?: boolean;
+  /** Also the user's drafts and followed threads, because a server has failed that may have changed them. */
+  all?: boolean;
+}
+/** Changes of the items that a client has asked for with `view`. They apply in the order of the fields. */
+export interface ViewChanges {
+  type: "view";
+  outdated?: string[];
+  remove?: string[];
+  items?: Record<string, unknown>;
+  updates?: Record<string, Body>;
+  tags?: Record<string, string>;
+  complete?: boolean;
 }
 /** An unfinished message with its text so far. Only clients that use `@rookery/sdk/streamed` receive this frame and the next two. */
 export interface StreamedWhole {
@@ -444,6 +467,7 @@ export type ServerFrame =
   | StreamedEnd
   /** Each user is a `Profile`. */
   | { type: "profiles"; id: number; users: { id: Id }[] }
+  | ViewChanges
   /** All users whom the user has blocked. */
   | { type: "blocks"; users: Id[] }
   | { type: "typing"; room: Id; user: Id }

@@ -99,6 +99,7 @@ export class Threads {
       ),
     );
     rookery.connection.on("frame", (frame) => {
+      if (frame.type === "changed" && frame.all) this.#soon("unread", () => this.#loadUnread());
       if (frame.type === "latest")
         this.#heard(
           frame.room,
