@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use anyhow::Result;
+use protocol::view::ViewRequest;
 use protocol::{Encoding, WriterId};
 
 use crate::{
@@ -56,6 +57,7 @@ pub struct ClientBuilder {
     pub(crate) encryption: Option<Encryption>,
     pub(crate) has_paged_room_list: bool,
     pub(crate) wants_streamed: bool,
+    pub(crate) view: Option<ViewRequest>,
 }
 
 impl ClientBuilder {
@@ -73,6 +75,7 @@ impl ClientBuilder {
             encryption: None,
             has_paged_room_list: false,
             wants_streamed: false,
+            view: None,
         }
     }
 
@@ -92,6 +95,12 @@ impl ClientBuilder {
     /// does not begin with the heads of all.
     pub fn paged_room_list(self) -> Self {
         Self { has_paged_room_list: true, ..self }
+    }
+
+    /// Asks each connection for a [view](protocol::view) in place of `heads`. Pass its frames to
+    /// [`View::apply`](protocol::view::View::apply). The client tries again if a server has no views.
+    pub fn view(self, request: ViewRequest) -> Self {
+        Self { view: Some(request), ..self }
     }
 
     /// Also receives the messages of open rooms while they are being written, for

@@ -113,6 +113,7 @@ impl Client {
             encryption,
             has_paged_room_list,
             wants_streamed,
+            view,
         } = builder;
         let user = settings.rest.session().user.id;
         if let Some(file) = session_file {
@@ -121,6 +122,7 @@ impl Client {
         let mut state = ClientState::new(user, settings.writer);
         state.has_paged_room_list = has_paged_room_list;
         state.wants_streamed = wants_streamed;
+        state.view = view;
         state.list_unsettled();
         if let Some(observer) = observer {
             state.set_observer(observer);

@@ -238,6 +238,10 @@ impl Connection<'_> {
         let frame = if let Received::Frame(frame) = &received { Some(&**frame) } else { None };
         self.liveness.received(frame, Instant::now());
         match received {
+            Received::Frame(frame) if self.lacks_view(&frame) => {
+                self.end.reason = Some("the server has no views: it needs an update".to_owned());
+                return false;
+            }
             Received::Frame(frame) => self.frame(*frame),
             // Newer servers may have more frames.
             Received::Alive | Received::Unreadable(DecodeError::Unsupported { .. }) => {}
@@ -261,6 +265,10 @@ impl Connection<'_> {
             self.deadline = Instant::now() + heartbeat;
         }
         true
+    }
+
+    fn lacks_view(&self, frame: &ServerFrame) -> bool {
+        matches!(frame, ServerFrame::Welcome(welcome) if !welcome.view && self.shared.state().view.is_some())
     }
 
     fn frame(&mut self, frame: ServerFrame) {

@@ -93,6 +93,9 @@ impl ClientShared {
                     .iter()
                     .for_each(|head| self.check_encryption(&mut self.state(), head.room));
             }
+            (ServerFrame::View(changes), _) => {
+                return changes.heads().for_each(|(room, _)| self.check_encryption(&mut self.state(), room));
+            }
             (_, Some((room, entries))) => (room, entries.iter().any(|entry| changes_keys(&entry.kind))),
             (_, None) => return,
         };

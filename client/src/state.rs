@@ -10,6 +10,7 @@ use protocol::{
     client::{Close, History, HistoryFrom, Identify, Open, Refresh, RequestId, Resume, Send},
     entry::BodyError,
     limits::{self, Limits},
+    view::ViewRequest,
 };
 
 use crate::{
@@ -55,6 +56,7 @@ pub(crate) struct ClientState {
     pub(crate) events: EventSender,
     pub(crate) has_paged_room_list: bool,
     pub(crate) wants_streamed: bool,
+    pub(crate) view: Option<ViewRequest>,
     /// Set for clients that list their unanswered messages. Those don't record what they receive.
     unsettled: Option<Unsettled>,
     encryption: Option<encrypted::EncryptionState>,
@@ -282,6 +284,7 @@ impl ClientState {
             previews: wants_previews,
             totals: self.has_paged_room_list,
             streamed: self.wants_streamed,
+            view: self.view.clone().map(Box::new),
             ..Identify::default()
         });
         self.observe(Observed::Sent(&frame));
@@ -377,7 +380,7 @@ impl ClientState {
             kind: pending.kind.clone(),
             target: pending.target,
             body: pending.wire_body().clone(),
-            traceparent: pending.traceparent.clone(),
+            traceparent: pending.traceparent.as_deref().map(Into::into),
             seen: pending.seen.or(nothing_seen),
             is_keyed: false,
         };

@@ -201,7 +201,7 @@ pub struct Send {
     /// The content.
     pub body: Body,
     /// W3C trace context of the client's own span, if the message belongs to a trace.
-    pub traceparent: Option<String>,
+    pub traceparent: Option<Box<str>>,
     /// The last entry of the room that the author had been shown. The message moves their read mark only if no other user's message
     /// follows that entry.
     pub seen: Option<Seq>,
@@ -270,8 +270,7 @@ impl TryFrom<SendFields<'_>> for Send {
             (None, None, None) => (Self::NO_WRITER, 0),
             (None, ..) => return Err("`writer` and `n` belong together"),
         };
-        let (kind, body, traceparent) =
-            (kind.into_owned(), body.into_owned(), traceparent.map(Cow::into_owned));
+        let (kind, body, traceparent) = (kind.into_owned(), body.into_owned(), traceparent.map(Into::into));
         Ok(Self { room, writer, n, kind, target, body, traceparent, seen, is_keyed: key.is_some() })
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
-use crate::input;
+use crate::{RoomId, Seq, input};
 
 /// Most rooms that a view begins with.
 pub const MAX_ROOMS: usize = 1_000;
@@ -77,6 +77,17 @@ pub struct ViewChanges {
     /// Whether this frame completes what the client has asked for.
     #[serde(default, skip_serializing_if = "is_default", deserialize_with = "input::or_default")]
     pub complete: bool,
+}
+
+impl ViewChanges {
+    /// The rooms whose newest entries these changes name.
+    pub fn heads(&self) -> impl Iterator<Item = (RoomId, Seq)> {
+        let items = self.items.iter().map(|(key, item)| (key, item.get("head")));
+        let updates = self.updates.iter().map(|(key, fields)| (key, fields.get("head")));
+        items
+            .chain(updates)
+            .filter_map(|(key, head)| Some((key.strip_prefix("rooms/")?.parse().ok()?, head?.as_u64()?)))
+    }
 }
 
 /// A client's copy of its view.

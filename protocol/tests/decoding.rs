@@ -66,9 +66,11 @@ fn write<T: Serialize>(encoding: Encoding, value: &T) -> Vec<u8> {
     }
 }
 
-/// Without `profiles`, whose users are any JSON and follow none of the rules for reading frames.
+/// Without `profiles` and the server's `view`, whose users and items are any JSON and follow none of the rules for reading frames.
 static FIXTURES: LazyLock<Vec<(Direction, Value)>> = LazyLock::new(|| {
-    let typed = all_fixtures().into_iter().filter(|fixture| fixture.kind() != "profiles");
+    let typed = all_fixtures().into_iter().filter(|fixture| {
+        !matches!((fixture.direction, fixture.kind()), (Direction::Server, "profiles" | "view"))
+    });
     typed.map(|fixture| (fixture.direction, fixture.json())).collect()
 });
 

@@ -52,6 +52,7 @@ impl ClientState {
 
     /// Notes what a frame says about keys.
     pub(super) fn follow_keys(&mut self, frame: &ServerFrame) {
+        let heads = self.closed_heads(frame);
         let Some(encryption) = &mut self.encryption else { return };
         let concerns_keys =
             |entry: &Entry| changes_keys(&entry.kind) || matches!(entry.kind, Kind::Membership | Kind::Room);
@@ -60,9 +61,9 @@ impl ClientState {
                 self.rooms.values_mut().for_each(|room| room.sealing.missed_entries());
                 self.need_full_sync();
             }
-            ServerFrame::Heads(heads) => {
-                for head in &heads.rooms {
-                    let Some(room) = self.rooms.get_mut(&head.room) else { continue };
+            ServerFrame::Heads(_) | ServerFrame::View(_) => {
+                for (room, _) in heads {
+                    let Some(room) = self.rooms.get_mut(&room) else { continue };
                     encryption.has_news_in_closed_rooms |= room.sealing.is_encrypted();
                     // While the client sends, the news are mostly its own.
                     if room.sends.is_empty() {

@@ -1,6 +1,6 @@
 use std::{sync::Arc, time::Duration};
 
-use protocol::{Entry, ErrorCode, RoomId, ServerFrame, entry::Durability, server};
+use protocol::{Entry, ErrorCode, RoomId, Seq, ServerFrame, entry::Durability, server};
 
 use super::{ClientState, StreamState};
 use crate::{
@@ -42,14 +42,29 @@ impl ClientState {
                 }
             }
             ServerFrame::Error(error) => self.failed(&error, now),
-            ServerFrame::Heads(heads) => {
-                for head in heads.rooms {
-                    if let Some(room) = self.rooms.get_mut(&head.room) {
-                        room.head_announced(head.head);
-                    }
+            other => {
+                for (room, head) in self.closed_heads(&other) {
+                    self.room(room).head_announced(head);
                 }
             }
-            _ => {}
+        }
+    }
+
+    /// The heads that a frame announces for known rooms that are not open.
+    pub(super) fn closed_heads(&self, frame: &ServerFrame) -> Vec<(RoomId, Seq)> {
+        let stream = |room| self.rooms.get(&room).map(|room| room.stream);
+        match frame {
+            ServerFrame::Heads(heads) => heads
+                .rooms
+                .iter()
+                .map(|it| (it.room, it.head))
+                .filter(|(room, _)| stream(*room).is_some())
+                .collect(),
+            ServerFrame::View(changes) => changes
+                .heads()
+                .filter(|(room, _)| stream(*room).is_some_and(|it| it != StreamState::Open))
+                .collect(),
+            _ => Vec::new(),
         }
     }
 

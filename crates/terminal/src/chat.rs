@@ -1,7 +1,8 @@
 //! The full-screen client.
 //!
 //! * `state`: what the client knows and decides, without terminal, socket or clock; `keys` and `commands`: what people do;
-//!   `frames` and `answers`: what the server says; `roomlist`: rooms in sections; `history`: older messages;
+//!   `frames` and `answers`: what the server says; `listed`: the rooms of the view; `roomlist`: their sections;
+//!   `history`: older messages;
 //! * `composer`: the line that people write in; `completion`: of people, rooms and emoji; `drafts`: for the next start;
 //! * `names`: the members whom a message names;
 //! * `transfers`: files on their way;
@@ -30,6 +31,7 @@ mod frames;
 mod history;
 mod keys;
 mod layout;
+mod listed;
 mod names;
 mod paragraphs;
 mod roomlist;

@@ -17,7 +17,7 @@ use crate::{
 pub(crate) const PAGE: usize = 100;
 
 /// A room of the user's list.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Room {
     pub(crate) id: RoomId,
     #[serde(default)]
@@ -39,9 +39,6 @@ pub(crate) struct Room {
     pub(crate) mentions: u64,
     #[serde(default)]
     pub(crate) read_seq: Seq,
-    /// The read mark was sent and has no answer yet. The next connection sends it again.
-    #[serde(skip)]
-    pub(crate) is_mark_unconfirmed: bool,
     pub(crate) last: Option<Entry>,
     /// The other user of a direct room.
     pub(crate) peer: Option<Profile>,
@@ -61,15 +58,6 @@ impl Room {
     /// Whether the room loses its messages and read marks when it restarts.
     pub(crate) fn is_ephemeral(&self) -> bool {
         self.durability == Some(Durability::Ephemeral)
-    }
-
-    /// Lowers positions and counts to the head of a restarted log.
-    pub(crate) fn rewind(&mut self, head: Seq) {
-        (self.head, self.read_seq) = (self.head.min(head), self.read_seq.min(head));
-        self.unread = self.unread.min(head - self.read_seq);
-        self.mentions = self.mentions.min(self.unread);
-        self.is_mark_unconfirmed = false;
-        self.last.take_if(|last| last.seq > head);
     }
 
     /// What people call it.

@@ -60,15 +60,13 @@ async fn a_client_that_returns_gets_only_the_changes() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_view_stays_equal_to_a_snapshot() {
     let server = &Server::start(REST_LIMITS);
-    let seeds = std::env::var("SEEDS").map_or(0..3, |s| {
-        let a: u64 = s.parse().unwrap();
-        a..a + 3
-    });
+    #[expect(clippy::disallowed_methods, reason = "an option of a test")]
+    let first = std::env::var("ROOKERY_SEED").map_or(0, |seed| seed.parse().unwrap());
     let run = async |seed: u64| {
         random::a_view_stays_equal_to_a_snapshot(Team::create([server; 3], &seed.to_string()).await, seed)
             .await;
     };
-    futures_util::future::join_all(seeds.map(run)).await;
+    futures_util::future::join_all((first..first + 3).map(run)).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

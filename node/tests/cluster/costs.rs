@@ -172,17 +172,18 @@ async fn the_actions_of_a_web_client_take_few_requests() {
     let idle = meter.record(stay_idle(&mut tab)).await;
     assert_eq!(Vec::from_iter(idle.iter().map(describe)), [""; 0], "an idle minute");
     let elsewhere = on(&nodes.servers[2], &ada);
-    meter.measure("a reconnect", async || drop(reconnect(&elsewhere, position, random).await)).await;
+    meter.assert("a reconnect", (46, 0), async || drop(reconnect(&elsewhere, position, random).await)).await;
     let known = Viewer::connect(&ada).await.view;
     let return_to_view = async || {
         let viewer = Viewer::resume(&elsewhere, everything(), known.clone()).await;
         assert_eq!(viewer.view.under("rooms/").count(), ROOMS);
     };
-    meter.measure("a return to a view", return_to_view).await;
-    meter.measure("the room list", async || drop(room_list(&ada).await)).await;
+    meter.assert("a return to a view", (25, 0), return_to_view).await;
+    meter.assert("the room list", (10, 0), async || drop(room_list(&ada).await)).await;
 
     let mut members = join_all(others.iter().map(|other| Browser::connect(other, random.writer()))).await;
     let mut author = Browser::connect(&ada, random.writer()).await;
+    author.open(common).await;
     author.say(common).await;
     let to_closed_room = async || {
         let seq = author.say(common).await;

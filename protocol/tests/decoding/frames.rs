@@ -8,6 +8,7 @@ use rookery_protocol::{
     limits::{Limits, MAX_COUNTER},
     server,
     streamed::{StreamedEnd, StreamedMessage, StreamedText},
+    view::{ViewChanges, ViewRequest},
 };
 use serde_json::Value;
 
@@ -133,7 +134,7 @@ fn send() -> impl Strategy<Value = ClientFrame> {
                 kind,
                 target,
                 body,
-                traceparent,
+                traceparent: traceparent.map(Into::into),
                 seen: None,
                 is_keyed: false,
             })
@@ -184,6 +185,11 @@ pub(crate) fn client_frame() -> impl Strategy<Value = ClientFrame> {
         (counter(), room(), watch()).prop_map(|(id, room, client::Watch { users })| ClientFrame::Authors(
             client::Authors { id, room, users }
         )),
+        (0..1_000usize, any::<bool>(), proptest::option::of(collection::vec(".*", 0..3))).prop_map(
+            |(rooms, drafts, known)| {
+                ClientFrame::View(Box::new(ViewRequest { rooms, drafts, known, ..ViewRequest::default() }))
+            }
+        ),
     ]
 }
 
@@ -335,9 +341,18 @@ fn session_frame() -> impl Strategy<Value = ServerFrame> {
 
 fn news_frame() -> impl Strategy<Value = ServerFrame> {
     prop_oneof![
-        (collection::vec(user(), 0..4), any::<bool>()).prop_map(|(profiles, preferences)| {
-            ServerFrame::Changed(server::Changed { profiles, preferences, all: false })
+        (collection::vec(user(), 0..4), any::<[bool; 2]>()).prop_map(|(profiles, [preferences, all])| {
+            ServerFrame::Changed(server::Changed { profiles, preferences, all })
         }),
+        collection::vec(user(), 0..4).prop_map(|users| ServerFrame::Blocks(server::Blocks { users })),
+        (
+            collection::vec(".*", 0..3),
+            collection::btree_map(".*", counter().prop_map(Into::into), 0..3),
+            any::<bool>()
+        )
+            .prop_map(|(remove, items, complete)| {
+                ServerFrame::View(Box::new(ViewChanges { remove, items, complete, ..ViewChanges::default() }))
+            }),
         (room(), entries()).prop_map(|(room, entries)| ServerFrame::Latest(server::Latest { room, entries })),
         (counter(), counter(), counter(), counter()).prop_map(|(rooms, unread_rooms, unread, mentions)| {
             ServerFrame::Totals(server::Totals { rooms, unread_rooms, unread, mentions })

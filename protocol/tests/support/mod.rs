@@ -101,7 +101,7 @@ pub(crate) fn values(value: &Value) -> Vec<(String, &Value)> {
             list.extend(items.iter().enumerate().flat_map(|(index, item)| below(index.to_string(), item)));
         }
         Value::Object(fields) => {
-            list.extend(fields.iter().flat_map(|(name, field)| below(name.clone(), field)));
+            list.extend(fields.iter().flat_map(|(name, field)| below(name.replace('/', "~1"), field)));
         }
         Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => {}
     }

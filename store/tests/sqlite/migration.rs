@@ -43,6 +43,7 @@ pub(crate) fn age(folder: &Path) {
         "DROP TABLE arrival;
          ALTER TABLE room_log DROP COLUMN messages;
          ALTER TABLE room_log DROP COLUMN room_mentions;
+         ALTER TABLE room_log DROP COLUMN keeps_mark;
          ALTER TABLE account DROP COLUMN avatar;
          ALTER TABLE room DROP COLUMN avatar;
          ALTER TABLE room DROP COLUMN encryption;

@@ -248,8 +248,15 @@ impl<'a> Check<'a> {
 
     /// The read marks that the user has caused so far.
     fn marks(&self, room: usize, stored: Seq) -> impl Iterator<Item = Seq> {
-        let by_entries = self.logs[room].user(self.user).marks.iter().take_while(move |seq| **seq <= stored);
-        by_entries.chain(&self.actions[room].reads).copied().chain([0])
+        let (log, reads, mut mark) = (self.logs[room], &self.actions[room].reads, 0);
+        let by_entries =
+            log.user(self.user).marks.iter().take_while(move |seq| **seq <= stored).filter(move |seq| {
+                mark = reads.range(..**seq).next_back().map_or(mark, |read| mark.max(*read));
+                let is_moved = !log.would_skip(self.user, **seq, mark);
+                mark = if is_moved { **seq } else { mark };
+                is_moved
+            });
+        by_entries.chain(reads).copied().chain([0])
     }
 
     fn is_calm(&self, at: u64) -> bool {
@@ -330,24 +337,16 @@ impl<'a> Check<'a> {
 
     fn check_cause(&mut self, at: u64, room: usize, stored: Seq, mark: Seq) {
         let is_caused = self.marks(room, stored).any(|other| other == mark);
-        self.expect(is_caused, Promise::StaysNew, at, room, || {
-            format!("the user has done nothing that moves the mark to {mark}")
-        });
-        let (log, reads) = (self.logs[room], &self.actions[room].reads);
-        if reads.contains(&mark) {
-            return;
-        }
-        // The highest mark that the user may have had before, by their reads and by messages that skip nothing.
-        let own = log.user(self.user).marks.iter().take_while(|seq| **seq < mark);
-        let read_before = |seq: Seq| reads.range(..seq).next_back().copied().unwrap_or(0);
-        let skips = |seq: Seq, earlier: Seq| log.skipped_by(self.user, seq, earlier.max(read_before(seq)));
-        let skipped =
-            skips(mark, own.fold(0, |earlier, seq| if skips(*seq, earlier) == 0 { *seq } else { earlier }));
-        if !log.user(self.user).shown.is_empty() {
-            self.expect(skipped == 0, Promise::ReadsOnlyShown, at, room, || {
-                format!("the user's message {mark} has read {skipped} messages that they had not been shown")
+        let shown = &self.logs[room].user(self.user).shown;
+        let is_own_message = shown.contains_key(&mark);
+        if !shown.is_empty() {
+            self.expect(is_caused || !is_own_message, Promise::ReadsOnlyShown, at, room, || {
+                format!("the user's message {mark} has read messages that they had not been shown")
             });
         }
+        self.expect(is_caused || is_own_message, Promise::StaysNew, at, room, || {
+            format!("the user has done nothing that moves the mark to {mark}")
+        });
     }
 
     fn preview(&mut self, at: u64, room: usize, stored: Seq, seq: Seq, text: Option<&str>) {

@@ -24,8 +24,8 @@ use crate::{
 
 const ROOMS: usize = 60;
 const UNREAD: usize = 20;
-/// A user's rooms, read marks and mentions.
-const READS_OF_A_USER: usize = 3;
+/// A user's rooms, read marks, mentions, blocks and ticks.
+const READS_OF_A_USER: usize = 5;
 /// Longer than idle rooms take to end, and nodes to load their users again.
 const SETTLE: Duration = Duration::from_secs(10);
 
@@ -225,8 +225,8 @@ async fn the_crash_of_another_node_costs_one_read_for_each_of_its_own_rooms() {
     let before = cluster.net.store.accesses();
     cluster.crash(3);
     sleep(SETTLE).await;
-    // And each user's memberships and read marks, and each session's sign-in and account.
-    assert_eq!(cluster.net.store.accesses() - before, own + 2 * 4);
+    // And each user's memberships, read marks, blocks and ticks, and each session's sign-in and account.
+    assert_eq!(cluster.net.store.accesses() - before, own + 2 * 6);
 }
 
 #[tokio::test(start_paused = true)]

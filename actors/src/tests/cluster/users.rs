@@ -360,7 +360,7 @@ async fn what_concerns_one_user_goes_only_to_their_home_and_their_nodes() {
     let receivers = cluster.net.receivers(|sent| {
         matches!(
             sent,
-            PeerMessage::ForUser { .. } | PeerMessage::Thread { .. } | PeerMessage::PreferencesChanged { .. }
+            PeerMessage::ForUser { .. } | PeerMessage::Thread { .. } | PeerMessage::OwnChanged { .. }
         )
     });
     assert_eq!(receivers, [1, 1, 2, 2].map(peer));

@@ -96,10 +96,8 @@ pub(super) enum Answer {
 pub(super) enum Scope {
     Marks,
     Memberships,
-    /// Also the exclusions.
+    Exclusions,
     Mentions,
-    /// As `Mentions`, after a failure. The sessions are told that anything of their user may have changed.
-    AfterLoss,
 }
 
 /// What the store has of a user.
@@ -214,7 +212,7 @@ impl Sources {
                 .rooms
                 .extend(rooms.map(|mine| (mine.room.room, mine.unread_after(), Some(mine.room.durability))));
         }
-        if scope >= Scope::Mentions {
+        if scope >= Scope::Exclusions {
             loaded.exclusions = Some(Exclusions::load(store, user, self.clock.now()).await?);
         }
         if loaded.rooms.is_empty() {
@@ -224,7 +222,7 @@ impl Sources {
         for ((_, mark, _), stored) in loaded.rooms.iter_mut().zip(store.read_marks(user, &ids).await?) {
             *mark = stored.max(*mark);
         }
-        if scope >= Scope::Mentions {
+        if scope == Scope::Mentions {
             loaded.mentions = store.mentions(user).await?;
         }
         if loaded.mentions.len() >= MAX_MENTIONS {

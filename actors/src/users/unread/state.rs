@@ -126,6 +126,8 @@ struct ConnectedUser {
     /// `None` if there are none.
     exclusions: Option<Arc<Exclusions>>,
     is_loaded: bool,
+    /// The event at which a node failed that may have left changes of this user unannounced; 0 once the sessions are told.
+    loss: u64,
     /// The load that is under way.
     load: Option<Box<Load>>,
 }

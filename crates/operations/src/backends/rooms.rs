@@ -1,12 +1,10 @@
 //! The rooms of a backend. They are private and durable, and belong to its system user.
 
-use actors::rooms::{AdminCommand, NewRoom, ReadPosition, RoomCommand};
+use actors::rooms::{AdminCommand, NewRoom, RoomCommand};
 use protocol::{
-    Entry, ErrorCode, RoomId, UserId,
+    ErrorCode, RoomId, UserId,
     entry::{Durability, HistoryAccess, Visibility},
     limits::{ROOM_NAME_CHARS, TOPIC_CHARS},
-    mentions::Mentions,
-    threads::ThreadReply,
 };
 use store::{
     Listing,
@@ -15,9 +13,9 @@ use store::{
             backends::{Backend, BackendId, DataObject, ExternalId, OwnData, RoomDetails},
             feed::FeedRoom,
         },
-        reading::{readable::Readable, reader::current_room},
+        reading::reader::current_room,
     },
-    traits::members::{RoomRecord, UserRoom},
+    traits::members::RoomRecord,
 };
 
 use super::{BackendCaller, Backends};
@@ -27,8 +25,6 @@ use crate::{audit::Action, error::Error, principal::SignedIn, validate::Validato
 const MAX_MEMBERS: usize = 100;
 /// Rooms of a user that are read for one page of unread counts.
 const PAGE: usize = 100;
-/// The newest entries of a room, among which the messages of blocked users are found.
-const RECOUNTED: usize = 500;
 
 /// A room of a backend.
 #[derive(Debug)]
@@ -177,39 +173,15 @@ impl Backends {
         cursor: Option<&str>,
     ) -> Result<Listing<UnreadRoom>, Error> {
         let Listing { items: rooms, next } = self.rooms.list(backend.user(user), cursor, PAGE).await?;
-        let (mut items, blocked) = (Vec::new(), self.store.blocked_by(backend.user(user)).await?);
+        let mut items = Vec::new();
         for room in rooms {
-            let Some(mut position) = room.position.filter(|position| position.unread > 0) else { continue };
-            if !blocked.is_empty() {
-                self.subtract_blocked(&room.mine, &blocked, &mut position).await?;
-            }
-            if position.unread > 0
+            if let Some(position) = room.position.filter(|position| position.unread > 0)
                 && let Some(RoomDetails { id, .. }) = self.directory.room_details(room.mine.room.room).await?
             {
                 items.push(UnreadRoom { id, unread: position.unread, mentions: position.mentions });
             }
         }
         Ok(Listing { items, next })
-    }
-
-    async fn subtract_blocked(
-        &self,
-        mine: &UserRoom,
-        blocked: &[UserId],
-        position: &mut ReadPosition,
-    ) -> Result<(), Error> {
-        let Some(log) = Readable::unrestricted(&*self.store, mine.room.room).await? else { return Ok(()) };
-        let after = position.read.max(position.head.saturating_sub(RECOUNTED as u64));
-        for Entry { from, kind, target, body, .. } in log.range(after, position.head, RECOUNTED).await? {
-            let Some(body) = body.filter(|_| blocked.contains(&from)) else { continue };
-            if ThreadReply::is_room_message(&kind, target, Some(&body)) {
-                let is_mention = Mentions::of(&kind, &body)
-                    .is_some_and(|mentions| mentions.room || mentions.users.contains(&mine.member.user));
-                position.unread = position.unread.saturating_sub(1);
-                position.mentions = position.mentions.saturating_sub(is_mention.into());
-            }
-        }
-        Ok(())
     }
 
     async fn create_room(

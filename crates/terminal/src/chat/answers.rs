@@ -1,21 +1,20 @@
 //! The answers to requests, and what else changes the list of rooms.
 
-use std::collections::HashSet;
+use client::{events::Ending, timeline::Timeline};
+use protocol::{ClientFrame, Millis, RoomId, ServerFrame, limits::WATCHED_USERS, server::Gap};
 
-use client::events::Ending;
-use protocol::{Millis, RoomId, ServerFrame, limits::WATCHED_USERS, server::Gap};
-
-use super::state::{Answer, ChatState, Output, Request};
+use super::{
+    listed,
+    state::{Answer, ChatState, Output},
+};
 use crate::rooms::Room;
 
 impl ChatState {
     pub(crate) fn answered(&mut self, answer: Answer, now: Millis) {
         self.refresh();
         match answer {
-            Answer::Rooms(rooms) => {
-                (self.has_rooms, self.has_more_rooms) = (true, false);
-                let listed: HashSet<RoomId> = rooms.iter().map(|room| room.id).collect();
-                self.rooms.retain(|id, _| listed.contains(id));
+            Answer::AllRooms(mut rooms) => {
+                rooms.retain(|room| !self.rooms.contains_key(&room.id));
                 self.list(rooms);
                 if self.rooms.values().filter(|room| room.peer.is_some()).count() > WATCHED_USERS {
                     self.notice(
@@ -23,34 +22,24 @@ impl ChatState {
                         now,
                     );
                 }
-                if let Some(gone) = self.current.filter(|room| !self.rooms.contains_key(room)) {
-                    self.lose(gone);
-                }
             }
-            Answer::RecentRooms(rooms) => {
-                (self.has_rooms, self.has_more_rooms) = (true, true);
-                self.list(rooms);
-            }
+            Answer::Encrypted(rooms) => self.keys.encrypted.extend(rooms),
             Answer::Messages { id, query, page } => self.messages_arrived(id, query, page),
             Answer::KnownRooms(rooms) if !self.has_rooms => self.list(rooms),
             Answer::KnownRooms(_) => {}
             Answer::Room(room) => {
                 let id = room.id;
-                self.meet_room(&room);
-                self.rooms.insert(id, *room);
+                if self.rooms.get(&id).is_none_or(|known| known.role.is_none()) {
+                    self.add_room(*room);
+                }
                 // An invitation that was accepted is opened anew.
                 if self.current == Some(id) {
                     self.change_place(None, None);
                 }
                 self.open(id);
                 self.watch_people();
-                // The next start without a connection knows the list of the last answer.
-                self.out(Output::Request(Request::Rooms));
             }
-            Answer::Left(room) => {
-                self.lose(room);
-                self.out(Output::Request(Request::Rooms));
-            }
+            Answer::Left(room) => self.lose(room),
             Answer::People(people) => {
                 self.people.extend(people.into_iter().map(|person| (person.id, person)));
             }
@@ -58,29 +47,15 @@ impl ChatState {
             Answer::Told(text) => self.notice(text, now),
             Answer::Transfer(news) => self.transferred(news, now),
             Answer::Path { before, path, names } => self.completed(&before, &path, &names, now),
-            Answer::NoRooms(text) => {
-                self.has_rooms = false;
-                if self.is_online {
-                    self.notice(text, now);
-                }
-            }
         }
     }
 
     fn list(&mut self, rooms: Vec<Room>) {
-        for mut room in rooms {
-            if let Some(known) = self.rooms.get(&room.id).filter(|known| !known.is_ephemeral()) {
-                room.read_seq = room.read_seq.max(known.read_seq);
-                room.is_mark_unconfirmed = known.is_mark_unconfirmed;
-            }
-            if self.announced_rooms.remove(&room.id)
-                && (room.mentions > 0 || room.is_conversation() && room.unread > 0)
-            {
-                self.tell(format!("New message: {}", room.title()));
-            }
-            self.meet_room(&room);
-            self.rooms.insert(room.id, room);
-        }
+        rooms.into_iter().for_each(|room| self.add_room(room));
+        self.listed_rooms_changed();
+    }
+
+    pub(super) fn listed_rooms_changed(&mut self) {
         self.watch_people();
         let last = self.last_room.filter(|room| self.rooms.contains_key(room));
         if self.current.is_none()
@@ -90,16 +65,18 @@ impl ChatState {
         }
     }
 
-    fn meet_room(&mut self, room: &Room) {
+    pub(super) fn add_room(&mut self, room: Room) {
         self.keys.encrypted.extend(room.encrypted.then_some(room.id));
         let people = room.peer.iter().chain(room.people.iter().flatten()).cloned();
         self.people.extend(people.map(|person| (person.id, person)));
+        self.rooms.insert(room.id, room);
     }
 
     /// The user has no access to a room any more.
     pub(crate) fn lose(&mut self, room: RoomId) {
         self.rooms.remove(&room);
         self.timelines.remove(&room);
+        self.unconfirmed_marks.remove(&room);
         if self.current == Some(room) {
             self.current = None;
             (self.thread, self.selected) = (None, None);
@@ -112,15 +89,16 @@ impl ChatState {
 
     /// Too much has happened at once: shows what the server says now.
     pub(crate) fn missed(&mut self) {
+        let loaded = self.current_timeline().map_or(0, Timeline::last);
         self.timelines.clear();
         if let Some(room) = self.current {
             // The stream goes on where it was, so pages have to bring what was shown.
-            let upto = self.rooms.get(&room).map_or(0, |room| room.head);
+            let upto = self.rooms.get(&room).map_or(0, |room| room.head).max(loaded);
             self.timeline(room).apply(&ServerFrame::Gap(Gap { room, after: 0, upto }));
             self.out(Output::Close(room));
             self.out(Output::Open(room));
         }
-        self.out(Output::Request(Request::Rooms));
+        self.out(Output::Frame(ClientFrame::View(Box::new(listed::request()))));
         self.refresh();
     }
 

@@ -25,6 +25,8 @@ pub(crate) const COMMANDS: &[(&str, &str)] = &[
     ("create", "NAME  create a public room"),
     ("dm", "PERSON  write to somebody"),
     ("invite", "PERSON  invite somebody to this room"),
+    ("block", "PERSON  hide what somebody writes"),
+    ("unblock", "PERSON  show it again"),
     ("encrypt", "[NAME]  encrypt this room, or a new one (beta)"),
     ("keys", "your devices and your recovery code"),
     ("trust", "[PERSON]  who can read this encrypted room"),
@@ -156,6 +158,9 @@ impl ChatState {
                 self.out(Output::Request(Request::Direct(rest.trim_start_matches('@').to_owned())));
             }
             ("invite", false, Some(room)) => self.begin_dialog(Task::Invite(room, rest)),
+            ("block" | "unblock", false, _) => {
+                self.out(Output::Request(Request::Block(rest, name == "block")))
+            }
             ("encrypt", true, Some(room)) => self.begin_dialog(Task::Encrypt(room)),
             ("encrypt", false, _) => self.begin_dialog(Task::Create(rest)),
             // Anything else may be the recovery code, which must not stay in the draft.

@@ -12,6 +12,7 @@ use tokio::{sync::mpsc, task::JoinSet};
 use super::{
     Next,
     drafts::Drafts,
+    listed,
     screen::Screen,
     state::{Answer, Output, Request},
     transfers::{Transfer, TransferNews},
@@ -200,14 +201,12 @@ impl Effects {
         while self.requests.try_join_next().is_some() {}
         let (session, answers) = (Arc::clone(&self.session), self.answers.clone());
         self.requests.spawn(async move {
-            let is_for_rooms = matches!(request, Request::Rooms | Request::AllRooms);
             // Names are loaded again at the next connection.
             let is_quiet =
                 matches!(request, Request::Members(_) | Request::FindMembers(..) | Request::Profiles(_));
             let answer = match answer(&session, request).await {
                 Ok(answer) => answer,
                 Err(_) if is_quiet => return,
-                Err(error) if is_for_rooms => Answer::NoRooms(format!("{error:#}")),
                 Err(error) => Answer::Told(format!("{error:#}")),
             };
             // Without a receiver, the screen has ended.
@@ -222,7 +221,7 @@ fn start_client(session: &Session) -> Result<(Client, PathBuf)> {
     files.sort_by_key(|(queue, _)| !queue.exists());
     let mut refused = None;
     for (queue, drafts) in files {
-        match session.client().paged_room_list().streamed().queue_file(queue).start() {
+        match session.client().view(listed::request()).streamed().queue_file(queue).start() {
             Ok(client) => return Ok((client, drafts)),
             Err(error) => refused = Some(error),
         }
@@ -238,13 +237,13 @@ async fn members(session: &Session, room: RoomId, query: &str) -> Result<Vec<Pro
 
 async fn answer(session: &Session, request: Request) -> Result<Answer> {
     Ok(match request {
-        Request::Rooms => {
-            let Items { items: rooms, next } = rooms::recent(session, "").await?;
+        Request::KeepRooms(rooms) => {
+            let rooms = Vec::from_iter(rooms.into_iter().map(|room| room.noted(session)));
             // Only a start without a connection needs it.
             let _ = replace_file(&session.account().rooms_file(), &rooms);
-            if next.is_some() { Answer::RecentRooms(rooms) } else { Answer::Rooms(rooms) }
+            Answer::Encrypted(rooms.iter().filter(|room| room.encrypted).map(|room| room.id).collect())
         }
-        Request::AllRooms => Answer::Rooms(rooms::joined(session).await?),
+        Request::AllRooms => Answer::AllRooms(rooms::joined(session).await?),
         Request::Messages { id, room, query } => Answer::Messages {
             id,
             query,
@@ -278,6 +277,13 @@ async fn answer(session: &Session, request: Request) -> Result<Answer> {
         Request::Stop(room, id) => {
             session.rest().stop_stream(room, id).await.context("The answer was not stopped")?;
             Answer::Told("The answer has ended.".to_owned())
+        }
+        Request::Block(name, is_blocked) => {
+            let path = format!("/v1/me/blocks/{}", rooms::person(session, &name).await?);
+            session
+                .call::<Value>(if is_blocked { HttpMethod::PUT } else { HttpMethod::DELETE }, &path, None)
+                .await?;
+            Answer::Told(format!("{name} is {}.", if is_blocked { "blocked" } else { "no longer blocked" }))
         }
         Request::Leave(room) => {
             let path = format!("/v1/rooms/{room}/leave");

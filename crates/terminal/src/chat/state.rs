@@ -18,6 +18,7 @@ use protocol::{
     Body, ClientFrame, ErrorCode, Kind, Millis, RoomId, Seq, StreamedId, UserId,
     client::{PresenceStatus, Read, RequestId, Status, Watch},
     timeline::{TimelinePage, TimelineQuery},
+    view::View,
 };
 use serde::Deserialize;
 
@@ -41,8 +42,6 @@ const ENTRIES: (usize, usize) = (2_000, 500);
 const READ_EVERY: Millis = 1_000;
 /// A notice is shown for so long.
 const NOTICE: Millis = 6_000;
-/// Wait before the rooms are asked for again.
-const ROOMS_AGAIN: Millis = 5_000;
 /// Without a key for so long, the user is away, and their other devices get notifications.
 const AWAY_AFTER: Millis = 5 * 60 * 1_000;
 
@@ -59,9 +58,10 @@ pub(crate) enum Input {
 /// The answer to a [`Request`].
 #[derive(Debug)]
 pub(crate) enum Answer {
-    Rooms(Vec<Room>),
-    /// The rooms with the latest activity, of a user who has more.
-    RecentRooms(Vec<Room>),
+    /// Also those that the view lacks.
+    AllRooms(Vec<Room>),
+    /// The rooms that this device knows to be encrypted, whatever the server says.
+    Encrypted(Vec<RoomId>),
     /// The page is `None` if the server has not sent it.
     Messages {
         id: RequestId,
@@ -85,8 +85,6 @@ pub(crate) enum Answer {
         path: String,
         names: Vec<String>,
     },
-    /// The rooms can't be loaded now.
-    NoRooms(String),
 }
 
 #[derive(Debug, Deserialize)]
@@ -118,10 +116,10 @@ pub(crate) enum Output {
 }
 
 /// A request that is answered by [`Answer`].
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Request {
-    /// The first page of the list.
-    Rooms,
+    /// Stores the rooms for a start without a connection.
+    KeepRooms(Vec<Room>),
     AllRooms,
     Messages {
         id: RequestId,
@@ -138,6 +136,8 @@ pub(crate) enum Request {
     Create(String),
     Direct(String),
     Leave(RoomId),
+    /// Blocks the user with this name, or ends that.
+    Block(String, bool),
     Stop(RoomId, StreamedId),
 }
 
@@ -161,8 +161,12 @@ pub(crate) struct ChatState {
     pub(crate) has_rooms: bool,
     /// The user has rooms that are not loaded, or not up to date.
     pub(crate) has_more_rooms: bool,
-    /// Rooms with news that were not loaded when it came.
-    pub(crate) announced_rooms: HashSet<RoomId>,
+    pub(crate) view: View,
+    /// The view is incomplete until the rest of its snapshot has come.
+    pub(crate) awaits_snapshot: bool,
+    pub(crate) blocked: Vec<UserId>,
+    /// The next connection sends these read marks again.
+    pub(crate) unconfirmed_marks: BTreeMap<RoomId, Seq>,
     pub(crate) current: Option<RoomId>,
     /// The first message of the open thread.
     pub(crate) thread: Option<Seq>,
@@ -212,7 +216,6 @@ pub(crate) struct ChatState {
     pub(crate) pages_log: bool,
     pub(crate) last_request: RequestId,
     read_at: Millis,
-    rooms_asked_at: Millis,
     is_changed: bool,
     outputs: Vec<Output>,
 }
@@ -227,7 +230,6 @@ impl ChatState {
             has_focus: true,
             last_request: FIRST_REQUEST,
             is_changed: true,
-            outputs: vec![Output::Request(Request::Rooms)],
             ..Self::default()
         }
     }
@@ -310,7 +312,7 @@ impl ChatState {
         let pending: Vec<PendingMessage> =
             self.pending.iter().filter(|one| one.room == room).cloned().collect();
         let mut all = messages::messages(self.timelines.get(&room).unwrap_or(&empty), &pending, self.me);
-        all.retain(|one| !is_hidden(self.state_of(one)));
+        all.retain(|one| !is_hidden(self.state_of(one)) && !self.blocked.contains(&one.from));
         all
     }
 
@@ -468,10 +470,6 @@ impl ChatState {
         if self.used_at == 0 {
             self.used_at = now;
         }
-        if !self.has_rooms && self.is_online && now.saturating_sub(self.rooms_asked_at) >= ROOMS_AGAIN {
-            self.rooms_asked_at = now;
-            self.out(Output::Request(Request::Rooms));
-        }
         let is_idle = now.saturating_sub(self.used_at) >= AWAY_AFTER;
         if is_idle && !self.is_away && self.status == PresenceStatus::Online && self.is_online {
             self.is_away = true;
@@ -496,7 +494,7 @@ impl ChatState {
         };
         (room.read_seq, room.unread, room.mentions) = (last, 0, 0);
         // By the next connection, an ephemeral room may have other messages at the same positions.
-        room.is_mark_unconfirmed = !room.is_ephemeral();
+        self.unconfirmed_marks.extend((!room.is_ephemeral()).then_some((id, last)));
         (self.read_at, self.is_changed) = (now, true);
         self.out(Output::Frame(ClientFrame::Read(Read { room: id, seq: last, thread: None })));
         if let Some(timeline) = self.timelines.get_mut(&id).filter(|all| all.entries().count() > ENTRIES.0) {

@@ -10,7 +10,7 @@ use client::{Event, pending::PendingMessage, record::Outcome};
 use crossterm::event::{Event as TerminalEvent, KeyCode, KeyEvent, KeyModifiers};
 use protocol::{
     Body, ClientFrame, Entry, Incarnation, Kind, RoomId, Seq, ServerFrame, UserId,
-    server::{Entries, Head, Heads, Page, Typing},
+    server::{Entries, Page, Typing},
 };
 use ratatui::{Terminal, backend::TestBackend};
 use serde_json::{Value, json};
@@ -67,14 +67,13 @@ impl Screen {
         state.restore(drafts);
         let terminal = Terminal::new(TestBackend::new(80, 24)).unwrap();
         let mut screen = Self { state, terminal, outputs: Vec::new() };
-        let engines = room(
-            json!({ "id": ENGINES, "name": "Engines", "topic": "Steam", "visibility": "public", "role": "member" }),
-        );
-        let bob = json!({ "id": BOB, "name": "bob", "display_name": "Bob" });
-        let direct =
-            room(json!({ "id": DIRECT, "visibility": "direct", "role": "member", "peer": bob, "head": 1 }));
-        screen.put(Input::Answer(Answer::Rooms(vec![engines, direct])));
-        screen.put(Input::Answer(Answer::People(vec![profile(ADA, "ada"), profile(BOB, "bob")])));
+        let items = json!({
+            format!("users/{ADA}"): profile(ADA, "ada"),
+            format!("users/{BOB}"): profile(BOB, "bob"),
+            format!("rooms/{ENGINES}"): { "id": ENGINES, "name": "Engines", "topic": "Steam", "visibility": "public", "role": "member" },
+            format!("rooms/{DIRECT}"): { "id": DIRECT, "visibility": "direct", "role": "member", "people": [BOB], "head": 1 },
+        });
+        screen.change_view(json!({ "remove": [""], "items": items, "complete": true }));
         screen.state.is_online = true;
         screen
     }
@@ -86,6 +85,14 @@ impl Screen {
 
     fn receive(&mut self, frame: ServerFrame) {
         self.put(Input::Client(Event::Received(frame.into())));
+    }
+
+    fn change_view(&mut self, changes: Value) {
+        self.receive(ServerFrame::View(serde_json::from_value(changes).unwrap()));
+    }
+
+    fn update_room(&mut self, room: RoomId, fields: Value) {
+        self.change_view(json!({ "updates": { format!("rooms/{room}"): fields } }));
     }
 
     fn entries(&mut self, entries: Vec<Entry>) {
@@ -314,31 +321,45 @@ fn older_messages_load_while_scrolling_and_the_screen_stays_where_it_is() {
 }
 
 #[test]
-fn deleted_messages_of_the_open_room_are_not_unread() {
+fn a_blocked_user_is_hidden_and_does_not_notify() {
     let mut screen = Screen::new();
-    screen.state.open(ENGINES);
+    screen.enter("/block bob");
+    assert!(
+        matches!(screen.outputs.last(), Some(Output::Request(Request::Block(name, true))) if name == "bob")
+    );
     screen.put(Input::Terminal(TerminalEvent::FocusLost));
-    let counts =
-        |screen: &Screen| (screen.state.rooms[&ENGINES].unread, screen.state.rooms[&ENGINES].mentions);
-    let deletion = |seq, target| entry(seq, BOB, Kind::Deletion, Some(target), json!({}));
-    screen.entries(vec![
-        message(1, BOB, "one"),
-        entry(2, BOB, Kind::Message, None, json!({ "text": "@ada", "mentions": { "users": [ADA] } })),
-        entry(3, BOB, Kind::Reply, Some(1), json!({ "text": "aside", "thread": true })),
-        entry(4, BOB, Kind::Reaction, Some(1), json!({ "emoji": "👍" })),
-        deletion(5, 3),
-        deletion(6, 4),
-    ]);
-    assert_eq!(counts(&screen), (2, 1));
-    screen.entries(vec![deletion(7, 2), deletion(8, 2)]);
-    assert_eq!(counts(&screen), (1, 0));
+    for (seq, is_blocked) in [(1, true), (2, false)] {
+        screen.change_view(
+            json!({ "items": { format!("settings/blocks/{BOB}"): is_blocked.then_some(true) } }),
+        );
+        screen.entries(vec![entry(
+            seq,
+            BOB,
+            Kind::Message,
+            None,
+            json!({ "text": "Insult", "mentions": { "users": [ADA] } }),
+        )]);
+        assert_eq!(screen.lines().concat().contains("Insult"), !is_blocked);
+        assert_eq!(screen.outputs.iter().any(|output| matches!(output, Output::Notify(_))), !is_blocked);
+    }
+}
+
+#[test]
+fn the_rooms_stay_until_a_snapshot_is_complete() {
+    let mut screen = Screen::new();
+    let direct = json!({ format!("rooms/{DIRECT}"): { "id": DIRECT, "visibility": "direct", "role": "member", "people": [BOB] } });
+    screen.change_view(json!({ "remove": [""], "items": direct }));
+    assert_eq!(screen.state.current, Some(ENGINES));
+    screen.change_view(json!({ "complete": true }));
+    assert_eq!((screen.state.current, screen.state.rooms.len()), (Some(DIRECT), 1));
+    screen.change_view(json!({ "items": { format!("users/{BOB}"): profile(BOB, "robert") } }));
+    screen.assert_shows("@Robert");
 }
 
 #[test]
 fn unread_rooms_show_their_counts_and_ctrl_g_opens_them() {
     let mut screen = Screen::new();
-    let head = Head { room: DIRECT, head: 4, unread: 3, mentions: 0, read_seq: None };
-    screen.receive(ServerFrame::Heads(Heads { rooms: vec![head], threads: Vec::new() }));
+    screen.update_room(DIRECT, json!({ "head": 4, "unread": 3 }));
     assert!(
         screen.outputs.iter().any(|output| matches!(output, Output::Notify(text) if text.contains("Bob")))
     );
@@ -349,35 +370,12 @@ fn unread_rooms_show_their_counts_and_ctrl_g_opens_them() {
 
 #[test]
 fn an_ephemeral_room_can_be_read_again_after_it_has_restarted() {
-    let opened = json!({
-        "type": "opened", "room": ENGINES, "incarnation": 1, "durability": "ephemeral", "head": 0, "after": 0, "role": "member",
-    });
-    let reset = json!({ "type": "reset", "room": ENGINES, "incarnation": 1, "head": 0 });
-    let heads = json!({ "type": "heads", "rooms": [{ "room": ENGINES, "head": 1, "unread": 1 }] });
-    for frame in [opened, reset, heads] {
-        let mut screen = Screen::new();
-        screen.put(Input::Answer(Answer::Rooms(vec![room(json!({
-            "id": ENGINES, "visibility": "public", "durability": "ephemeral", "role": "member", "head": 5, "read_seq": 5,
-        }))])));
-        screen.receive(serde_json::from_str(&frame.to_string()).unwrap());
-        screen.entries(vec![message(1, BOB, "Anew")]);
-        let is_read =
-            |output: &Output| matches!(output, Output::Frame(ClientFrame::Read(read)) if read.seq == 1);
-        assert!(screen.outputs.iter().any(is_read), "{frame}");
-    }
-}
-
-#[test]
-fn a_list_of_rooms_lowers_only_the_read_marks_of_ephemeral_rooms() {
-    for (durability, expected) in [("ephemeral", 1), ("durable", 5)] {
-        let mut screen = Screen::new();
-        for seq in [5, 1] {
-            screen.put(Input::Answer(Answer::Rooms(vec![room(json!({
-                "id": ENGINES, "visibility": "public", "durability": durability, "role": "member", "head": seq, "read_seq": seq,
-            }))])));
-        }
-        assert_eq!(screen.state.rooms[&ENGINES].read_seq, expected, "{durability}");
-    }
+    let mut screen = Screen::new();
+    screen.update_room(ENGINES, json!({ "durability": "ephemeral", "head": 5, "read_seq": 5 }));
+    screen.entries(vec![message(1, BOB, "Anew")]);
+    screen.update_room(ENGINES, json!({ "head": 1, "read_seq": 0, "unread": 1 }));
+    let is_read = |output: &Output| matches!(output, Output::Frame(ClientFrame::Read(read)) if read.seq == 1);
+    assert!(screen.outputs.iter().any(is_read));
 }
 
 #[test]

@@ -121,7 +121,7 @@ pub(crate) async fn own_changes_reach_other_devices(Team { ada, bob, ada_elsewhe
     viewer.shows(&format!("later/{room}"), Value::Null).await;
 
     for value in [json!("dark"), Value::Null] {
-        call(&other, "PATCH /v1/me/preferences", json!({ "theme": value })).await;
+        call(&other, "PATCH /v1/me/preferences", json!({ "values": { "theme": value } })).await;
         viewer.shows("settings/preferences/theme", value).await;
     }
     call(&other, &format!("PUT /v1/rooms/{room}/notifications"), json!({ "level": "nothing" })).await;

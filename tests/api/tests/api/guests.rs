@@ -123,7 +123,7 @@ async fn a_public_room_is_like_one_that_never_existed_on_every_route_and_in_ever
                     "watch" => (json!({ "users": [ann.id] }), "presence"),
                     "typing" => (json!({ "room": public }), ""),
                     // These name no room and no user, or only end something.
-                    "identify" | "close" | "unwatch" | "status" | "refresh" | "ping" => continue,
+                    "identify" | "close" | "unwatch" | "status" | "refresh" | "ping" | "view" => continue,
                     other => panic!("no frame for {other}"),
                 };
                 frame["type"] = json!(kind);

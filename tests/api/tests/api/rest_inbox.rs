@@ -153,8 +153,14 @@ async fn a_reply_in_a_thread_reads_the_thread_but_not_the_room() {
     let Scene { ann, bob, question, .. } = &scene;
     scene.mention(ann).await;
     let body = json!({ "text": "a", "thread": true, "mentions": { "users": [ann.id] } });
-    for (author, unread) in [(bob, [true, true]), (ann, [false, true])] {
-        scene.post(author, "reply", Some(*question), body.clone()).await;
+    // Ann's first reply does not say that she has been shown Bob's.
+    let (path, mut last) = (format!("/v1/rooms/{}/entries", scene.room), Value::Null);
+    for (author, has_seen, unread) in
+        [(bob, false, [true, true]), (ann, false, [true, true]), (ann, true, [false, true])]
+    {
+        let entry =
+            json!({ "kind": "reply", "target": question, "body": body, "seen": has_seen.then_some(last) });
+        last = scene.server.post(&path).by(author).json(entry).send().await.expect(201).json()["seq"].take();
         let page = scene.page(ann, "").await;
         assert_eq!([0, 1].map(|place| page["items"][place]["unread"] == true), unread, "{page}");
     }
@@ -264,7 +270,7 @@ async fn skipped_mentions_and_replies_stay_new_until_the_room_is_marked_as_read(
     assert_eq!(scene.change(thread).await, json!([[in_thread, true], [skipped, true]]));
     server.put(&format!("/v1/me/blocks/{}", bob.id)).by(ann).send().await.expect(204);
     let counted = scene.mention(ann).await;
-    assert_eq!(scene.change(json!({ "done": [counted] })).await, json!([[counted, false]]));
+    assert_eq!(scene.change(json!({ "done": [counted] })).await, json!([]));
     server.delete(&format!("/v1/me/blocks/{}", bob.id)).by(ann).send().await.expect(204);
     assert_eq!(scene.states().await, json!([[in_thread, true], [skipped, true], [counted, false]]));
 }

@@ -68,7 +68,7 @@ async fn nothing_notifies_during_a_pause_or_on_a_quiet_day() {
     assert_eq!(quiet_hours().await, Vec::from_iter((0..2).chain(7..55)));
     let shown = get(&server, SETTINGS, &ann).await;
     assert_eq!(json!([shown["quiet_days"], shown["paused_until"]]), json!([weekend, START + 2 * HOUR]));
-    assert_eq!(socket.changes().len(), 2);
+    assert_eq!(socket.changes().len(), 3);
 
     change(json!({ "paused_until": 0, "quiet_days": { "days": [], "time_zone": "UTC" } })).await.expect(204);
     assert!(quiet_hours().await.is_empty());

@@ -163,6 +163,14 @@ const TABLE: &[(&str, [&str; 11])] = &[
             "profiles", "profiles", "4104",
         ],
     ),
+    // None of these connections has asked for a view.
+    (
+        "view",
+        [
+            "4200", "invalid", "invalid", "invalid", "invalid", "invalid", "invalid", "invalid", "invalid",
+            "invalid", "4104",
+        ],
+    ),
 ];
 
 #[tokio::test]
@@ -208,7 +216,7 @@ fn frame(kind: &str, caller: Caller, writer: u128) -> Value {
         "watch" | "unwatch" => json!({ "type": kind, "users": [user(1)] }),
         "status" => json!({ "type": kind, "status": "away" }),
         "refresh" => json!({ "type": kind, "id": 9, "token": number(caller).to_string() }),
-        "ping" => json!({ "type": kind, "id": 9 }),
+        "ping" | "view" => json!({ "type": kind, "id": 9 }),
         "authors" => json!({ "type": kind, "id": 9, "room": room, "users": [user(1)] }),
         other => panic!("no frame for {other}"),
     }
@@ -272,7 +280,7 @@ async fn answer(client: &mut SocketClient, kind: &str) -> String {
     loop {
         let frame = client.next().await;
         match frame["type"].as_str().unwrap() {
-            "heads" | "entries" | "typing" | "changed" => {}
+            "heads" | "entries" | "typing" | "changed" | "blocks" => {}
             // An earlier message has marked the room as read.
             "read_mark" if kind != "read" => {}
             "error" | "refused" => return frame["code"].as_str().unwrap().to_owned(),

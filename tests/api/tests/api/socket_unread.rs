@@ -40,8 +40,9 @@ async fn only_messages_of_others_are_unread() {
     assert_eq!(told(&mut phone, reaction).await, (1, 0));
     assert_eq!(told(&mut server.client(2).await, reaction).await, (1, 0), "the same after signing in");
 
-    // Answering on another device reads everything before the answer.
+    // Answering on another device that shows the room reads everything before the answer.
     let mut laptop = server.client(2).await;
+    laptop.open(1, None).await;
     let answer = say(&mut laptop, "reply", Some(message), json!({ "text": "hi" })).await;
     let mut mark = phone.receive("read_mark").await;
     while mark["seq"] != answer {

@@ -93,12 +93,13 @@ impl Log {
         author.shown.extend(shown);
     }
 
-    /// The messages of others that this message of the user would skip if it moved their read mark. They had read up to `mark`.
-    pub(super) fn skipped_by(&self, user: UserId, seq: Seq, mark: Seq) -> u64 {
-        let facts = self.user(user);
-        let Some(shown) = facts.shown.get(&seq) else { return 0 };
-        let is_of_others = |seq: &&Seq| !self.deleted.contains_key(seq) && self.authors[seq] != user;
-        between(&self.messages, mark.max(*shown), seq).iter().filter(is_of_others).count() as u64
+    /// Whether this message of the user would skip another user's message that they were not shown, if it moved their read mark
+    /// from `mark`.
+    pub(super) fn would_skip(&self, user: UserId, seq: Seq, mark: Seq) -> bool {
+        let is_of_others = |seq: &Seq| !self.deleted.contains_key(seq) && self.authors[seq] != user;
+        let skips =
+            |shown: &Seq| between(&self.messages, mark.max(*shown), seq).iter().rev().any(is_of_others);
+        self.user(user).shown.get(&seq).is_some_and(skips)
     }
 
     pub(super) fn head(&self) -> Seq {

@@ -232,5 +232,7 @@ async fn changes_that_a_failed_home_has_not_passed_on_reach_the_users_devices() 
 
     cluster.crash(3);
     sleep(SETTLE).await;
-    assert_eq!(heard(), (1, 2), "the earlier change is not repeated");
+    assert_eq!(heard(), (1, 3), "the earlier change is not repeated");
+    // For the changes that the failed node has made itself.
+    assert_eq!(bob.sees.changes.lock().unwrap().iter().filter(|changed| changed.all).count(), 1);
 }

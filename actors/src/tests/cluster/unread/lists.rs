@@ -8,8 +8,8 @@ use super::*;
 use crate::{SecureRandom, rooms::ListedRoom};
 
 const CAROL: UserId = UserId::from_u128(3);
-/// A user's memberships twice, read marks and mentions.
-const READS_OF_A_LIST: usize = 4;
+/// A user's memberships twice, read marks, mentions, blocks and ticks.
+const READS_OF_A_LIST: usize = 6;
 
 impl Cluster {
     pub(super) async fn list(&self, node: u64, user: UserId, limit: usize) -> Vec<ListedRoom> {

@@ -150,7 +150,8 @@ impl UnreadState {
         if let Some(exclusions) = loaded.exclusions {
             self.exclusions_found(user, exclusions, out);
         }
-        if load.scope == Scope::AfterLoss {
+        if let Some(connected) = self.users.get_mut(&user).filter(|it| (1..load.number).contains(&it.loss)) {
+            connected.loss = 0;
             self.tell_of_unknown_changes(user, out);
         }
     }

@@ -123,7 +123,11 @@ impl UnreadState {
                 self.repairs.add_room(*room, Some(now));
             }
         }
-        self.users.keys().for_each(|user| self.repairs.add_user(*user, Scope::AfterLoss, false));
+        self.events += 1;
+        for (user, connected) in &mut self.users {
+            connected.loss = self.events;
+            self.repairs.add_user(*user, Scope::Exclusions, false);
+        }
     }
 
     /// A user's home did not know of this node, and so has passed no read marks on to it.

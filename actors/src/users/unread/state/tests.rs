@@ -272,7 +272,7 @@ fn a_failed_node_has_only_its_rooms_looked_up_and_no_mentions_read() {
     let repair = state.step(|state, _| state.repair(Loss::Of(owner(), later), later));
     assert_eq!(
         (Vec::from_iter(repair.lookups().iter().map(|it| it.room)), repair.load().1),
-        (vec![ROOM], Scope::Memberships)
+        (vec![ROOM], Scope::Exclusions)
     );
     assert_eq!(state.counted(&repair, 6).queries, []);
     let notices = vec![(1, Notice::Removed { room: OTHER_ROOM, code: ErrorCode::NotAMember })];

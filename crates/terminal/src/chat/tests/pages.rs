@@ -43,11 +43,17 @@ fn a_long_list_says_that_it_is_partial_and_is_completed_on_demand() {
     let mut screen = Screen::new();
     let numbered =
         |id| room(json!({ "id": RoomId::from_u128(id), "name": "Order", "visibility": "private" }));
-    screen.put(Input::Answer(Answer::RecentRooms(Vec::new())));
+    let recent = (200..300).map(RoomId::from_u128).map(|id| {
+        (
+            format!("rooms/{id}"),
+            json!({ "id": id, "name": "Recent", "visibility": "private", "role": "member" }),
+        )
+    });
+    screen.change_view(json!({ "items": Value::from_iter(recent), "complete": true }));
     screen.assert_shows("All rooms: Ctrl K");
     screen.press(KeyCode::Char('k'), KeyModifiers::CONTROL);
     assert!(matches!(screen.outputs.last(), Some(Output::Request(Request::AllRooms))));
-    screen.put(Input::Answer(Answer::Rooms((100..120).map(numbered).collect())));
+    screen.put(Input::Answer(Answer::AllRooms((100..120).map(numbered).collect())));
     screen.write("order");
     screen.assert_shows("8 more");
 }

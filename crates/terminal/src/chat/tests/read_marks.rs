@@ -6,16 +6,10 @@ impl Screen {
     /// Ada has read two messages, and the server has not answered.
     fn after_reading(durability: &str) -> Self {
         let mut screen = Self::new();
-        screen.list_engines(durability);
+        screen.update_room(ENGINES, json!({ "durability": durability }));
         screen.entries(vec![message(1, BOB, "one"), message(2, BOB, "two")]);
         assert_eq!(screen.sent_marks(), [2]);
         screen
-    }
-
-    fn list_engines(&mut self, durability: &str) {
-        let engines =
-            json!({ "id": ENGINES, "visibility": "public", "durability": durability, "role": "member" });
-        self.put(Input::Answer(Answer::Rooms(vec![room(engines)])));
     }
 
     fn sent_marks(&mut self) -> Vec<Seq> {
@@ -37,8 +31,8 @@ impl Screen {
 #[test]
 fn a_mark_is_sent_again_until_it_is_confirmed_or_void() {
     for (frame, is_repeated) in [
-        (json!({ "type": "read_mark", "room": ENGINES, "seq": 1, "unread": 1 }), true),
-        (json!({ "type": "read_mark", "room": ENGINES, "seq": 2, "unread": 0 }), false),
+        (json!({ "type": "view", "updates": { format!("rooms/{ENGINES}"): { "read_seq": 1 } } }), true),
+        (json!({ "type": "view", "updates": { format!("rooms/{ENGINES}"): { "read_seq": 2 } } }), false),
         (json!({ "type": "error", "room": ENGINES, "code": "unavailable", "message": "" }), true),
         (json!({ "type": "error", "room": ENGINES, "code": "not_a_member", "message": "" }), false),
         (json!({ "type": "reset", "room": ENGINES, "incarnation": 2, "head": 2 }), false),
@@ -51,9 +45,10 @@ fn a_mark_is_sent_again_until_it_is_confirmed_or_void() {
 }
 
 #[test]
-fn an_older_list_of_rooms_does_not_confirm_a_mark() {
+fn older_counts_neither_confirm_a_mark_nor_undo_it() {
     let mut screen = Screen::after_reading("durable");
-    screen.list_engines("durable");
+    screen.update_room(ENGINES, json!({ "head": 2, "unread": 2 }));
+    assert_eq!(screen.state.rooms[&ENGINES].unread, 0);
     assert_eq!(screen.reconnect(), [2]);
 }
 

@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use actors::Clock;
-use protocol::{Entry, RoomId, Seq, mentions::Mentions, threads::ThreadReply};
+use protocol::{Entry, RoomId, Seq, UserId, mentions::Mentions, threads::ThreadReply};
 use rookery_test_fakes::FakeClock;
 use serde_json::Value;
 use store::{
@@ -31,6 +31,7 @@ struct Reader<'a> {
     first: Seq,
     joined: Seq,
     mark: Seq,
+    blocked: Vec<UserId>,
 }
 
 pub(super) async fn check(server: &RestServer, room: RoomId, users: &[SignedInUser]) {
@@ -47,7 +48,8 @@ pub(super) async fn check(server: &RestServer, room: RoomId, users: &[SignedInUs
         log.retain(|entry| entry.body.is_some());
         let shown = server.get(&format!("/v1/rooms/{room}")).by(user).send().await.expect(200).json();
         let mark = shown["read_seq"].as_u64().unwrap();
-        let reader = Reader { server, user, room, log, first, joined: member.joined_seq, mark };
+        let blocked = store.blocked_by(user.id).await.unwrap();
+        let reader = Reader { server, user, room, log, first, joined: member.joined_seq, mark, blocked };
         reader.check_counts(&shown).await;
         reader.check_threads().await;
         reader.check_inbox().await;
@@ -88,6 +90,11 @@ impl Reader<'_> {
         self.log.iter().filter(move |entry| entry.kind.is_message() && entry.seq > mark)
     }
 
+    /// The user's own message is after their mark if it would have skipped a mention.
+    fn counts(&self, entry: &Entry) -> bool {
+        entry.from != self.user.id && !self.blocked.contains(&entry.from)
+    }
+
     fn is_mentioned(&self, entry: &Entry) -> bool {
         let Mentions { users, room } = mentions_of(entry);
         room || users.contains(&self.user.id)
@@ -110,8 +117,9 @@ impl Reader<'_> {
 
     async fn check_counts(&self, shown: &Value) {
         let unread = |mark| self.messages_after(mark).filter(|entry| is_in_room(entry));
-        let mentions = unread(self.mark).filter(|entry| self.is_mentioned(entry)).count() as u64;
-        let count = unread(self.mark).count() as u64;
+        let mentions =
+            unread(self.mark).filter(|entry| self.counts(entry) && self.is_mentioned(entry)).count() as u64;
+        let count = unread(self.mark).filter(|entry| self.counts(entry)).count() as u64;
         for room in [shown, &self.listed("rooms", "id").await[0], &self.listed("me/rooms", "id").await[0]] {
             assert_eq!(
                 ["unread", "mentions"].map(|key| room[key].as_u64().unwrap_or(0)),
@@ -120,16 +128,27 @@ impl Reader<'_> {
             );
         }
         let all = self.get(&format!("/v1/rooms/{}/unread", self.room)).await;
-        assert_eq!(all["unread"], unread(0).count(), "all messages that the user can read");
+        assert_eq!(
+            all["unread"],
+            unread(0).filter(|entry| !self.blocked.contains(&entry.from)).count(),
+            "all messages that the user can read"
+        );
         let (rows, derived_upto) = read_tail(&*self.server.store, self.room, self.mark).await.unwrap();
         if let Some(log) = LogSummary::of(&rows, derived_upto).counts(self.mark) {
-            assert_eq!(log.unread().messages, count, "the summary of a cluster's node");
+            assert_eq!(
+                log.unread().messages,
+                unread(self.mark).count() as u64,
+                "the summary of a cluster's node"
+            );
         }
     }
 
     async fn check_threads(&self) {
         for thread in self.listed("threads", "room").await {
-            let replies = self.messages_after(thread["read_seq"].as_u64().unwrap()).filter_map(thread_of);
+            let replies = self
+                .messages_after(thread["read_seq"].as_u64().unwrap())
+                .filter(|entry| self.counts(entry))
+                .filter_map(thread_of);
             let unread = replies.filter(|reply| thread["root"]["seq"] == reply.root).count();
             assert_eq!(thread["unread"], unread, "{thread}");
         }
@@ -146,7 +165,6 @@ impl Reader<'_> {
     /// Checks the rule as push asks it, and as a backend's feed does. Returns the messages that notify in an ordinary room.
     async fn check_rule(&self) -> BTreeSet<Seq> {
         let (store, user) = (&*self.server.store, self.user.id);
-        let blocked = store.blocked_by(user).await.unwrap();
         let rule = NotificationRule::load(store, user, self.server.clock.now()).await.unwrap();
         let mut read = ReadState::load(store, user, self.room, self.joined).await.unwrap();
         let mut notifying = BTreeSet::new();
@@ -155,9 +173,8 @@ impl Reader<'_> {
                 Some(reply) => self.thread(reply.root).await,
                 None => (0, false),
             };
-            let is_news = self.is_unread(entry).await
-                && entry.seq > seen.max(self.joined)
-                && !blocked.contains(&entry.from);
+            let is_news =
+                self.is_unread(entry).await && entry.seq > seen.max(self.joined) && self.counts(entry);
             let is_meant = is_news && (follows || self.is_mentioned(entry));
             assert_eq!(rule.notifies(&mut read, true, entry).await.unwrap(), is_news, "{entry:?}");
             assert_eq!(rule.notifies(&mut read, false, entry).await.unwrap(), is_meant, "{entry:?}");
