@@ -21,13 +21,15 @@ use crate::{
         busy_user::{Action, BusyUser, REST_LIMITS},
         on,
         programs::say,
-        view::{Viewer, everything},
+        view::{Viewer, call, everything, mention, post},
     },
 };
 
 const ROOMS: usize = 60;
 /// So many of them are direct rooms. The others are shared with the same people.
 const PEOPLE: usize = 6;
+/// The drafts of a user who has some, and their ticked mentions.
+const OWN_ITEMS: usize = 5;
 /// Longer than a server delays a write or a frame.
 const DELAYED_WORK: Duration = Duration::from_millis(1_500);
 /// An idle connection is watched for so many of its pings, which is a minute.
@@ -119,6 +121,18 @@ async fn create_rooms(ada: &Rest, others: &[Rest]) -> Vec<RoomId> {
         other.join(rooms[PEOPLE]).await.unwrap();
     }
     rooms
+}
+
+/// Gives Ada drafts and ticked mentions, each in another room, and threads in three rooms.
+async fn add_own_state(ada: &Rest, others: &[Rest], rooms: &[RoomId]) {
+    for (number, &room) in rooms.iter().enumerate().skip(2 * PEOPLE).take(OWN_ITEMS) {
+        call(ada, &format!("PUT /v1/rooms/{room}/draft"), json!({ "body": { "text": "So" } })).await;
+        let seq = mention(&others[number % PEOPLE], room, ada).await;
+        call(ada, &format!("PATCH /v1/rooms/{room}/inbox"), json!({ "done": [seq] })).await;
+        if number % 2 == 0 {
+            post(ada, room, "reply", Some(seq), json!({ "text": "Why?", "thread": true })).await;
+        }
+    }
 }
 
 async fn stay_idle(browser: &mut Browser) {
@@ -230,6 +244,11 @@ async fn the_actions_of_a_web_client_take_few_requests() {
         };
         meter.assert(action, (requests, 0), page).await;
     }
+
+    add_own_state(&ada, &others, &meter.rooms).await;
+    let snapshot =
+        async || assert_eq!(Viewer::connect(&elsewhere).await.view.under("drafts/").count(), OWN_ITEMS);
+    meter.measure("a view with drafts, ticks and threads", snapshot).await;
     assert_eq!(meter.database.refusals(), [""; 0]);
 }
 

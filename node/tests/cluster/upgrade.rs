@@ -5,6 +5,7 @@ mod encrypted;
 mod finalisation;
 mod meeting;
 mod outdated;
+mod views;
 
 use std::{fs, path::Path};
 
@@ -107,6 +108,12 @@ async fn update_a_cluster_and_go_back() {
             workload.send_everywhere().await;
             // The next server still runs the other version, unless this is the last.
             if let Some(next) = nodes.servers.get(place + 1) {
+                let (updated, previous) = if program == present() {
+                    (&nodes.servers[place], next)
+                } else {
+                    (next, &nodes.servers[place])
+                };
+                views::follow_the_previous_release(updated, previous, meetings.next().unwrap()).await;
                 for (here, there) in [(&nodes.servers[place], next), (next, &nodes.servers[place])] {
                     let number = meetings.next().unwrap();
                     meeting::meet(here, there, number).await;

@@ -51,8 +51,8 @@ pub(super) enum Attempt {
     },
     /// A new connection is accepted with this ticket.
     Identify(String),
-    /// The connection receives the news, or can open the room again.
-    Listen(Box<Socket>),
+    /// The connection receives the news, or can open the room again: with so many messages, or for its entries.
+    Listen(Box<Socket>, Option<usize>),
     /// The URL has content with this text.
     Download(String, &'static str),
     /// The receiver is told of the news.
@@ -113,9 +113,13 @@ impl Phase {
     }
 }
 
-pub(super) async fn open_room(socket: &mut Socket, room: &str) {
+pub(super) async fn open_room(socket: &mut Socket, room: &str, messages: Option<usize>) {
     // If the connection is closed, the next read shows that.
-    _ = socket.send_raw(Message::text(json!({ "type": "open", "id": 1, "room": room }).to_string())).await;
+    _ = socket
+        .send_raw(Message::text(
+            json!({ "type": "open", "id": 1, "room": room, "messages": messages }).to_string(),
+        ))
+        .await;
 }
 
 /// Whether a welcome, an opened room or the news arrive before a request is refused or the connection closes.
@@ -125,6 +129,7 @@ async fn is_served(socket: &mut Socket) -> bool {
             Received::Frame(frame) => match *frame {
                 ServerFrame::Welcome(_) | ServerFrame::Opened(_) => return true,
                 ServerFrame::Entries(new) if json!(new.entries).to_string().contains(NEWS) => return true,
+                ServerFrame::View(changes) if json!(changes).to_string().contains(NEWS) => return true,
                 ServerFrame::Error(error) if error.id.is_some() => return false,
                 _ => {}
             },
@@ -212,8 +217,8 @@ impl Case<'_> {
                 socket.send_raw(Message::text(identify.to_string())).await.unwrap();
                 is_served(&mut socket).await
             }
-            Attempt::Listen(mut socket) => {
-                open_room(&mut socket, &self.room).await;
+            Attempt::Listen(mut socket, messages) => {
+                open_room(&mut socket, &self.room, messages).await;
                 is_served(&mut socket).await
             }
             Attempt::Download(url, shows) => {

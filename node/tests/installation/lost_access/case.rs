@@ -2,7 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use client::{Rest, net::Socket};
+use client::{
+    Rest,
+    net::{Message, Socket},
+};
 use protocol::{Encoding, ServerFrame};
 use serde_json::{Value, json};
 
@@ -16,7 +19,7 @@ use crate::{
     accounts::SHOP,
     features::push_subscription,
     installation::{Installation, call_as, text},
-    support::{PASSWORD, frame_that, programs::customer_token, socket, until, uploads},
+    support::{PASSWORD, frame_that, programs::customer_token, until, uploads, view::everything},
 };
 
 /// The signature of a file in a ZIP archive.
@@ -201,7 +204,8 @@ impl<'a> Case<'a> {
             ),
             Holding::AdministratorRole => Attempt::request(user, "GET /v1/admin/settings", "room_creators"),
             Holding::History => Attempt::request(user, &history, NEWS),
-            Holding::Socket => Attempt::Listen(self.listen(user).await),
+            Holding::Socket => self.listen(user, None).await,
+            Holding::View => self.listen(user, Some(10)).await,
             Holding::LateAnswer => {
                 let run = text(&self.in_room(user, "POST /commands/command/runs", Value::Null).await["id"]);
                 // Otherwise this call would pass for that of the command's own attempt.
@@ -234,7 +238,7 @@ impl<'a> Case<'a> {
             Holding::BotFileUrl => self.file_url(bot()).await,
             Holding::BotToken => Attempt::request(bot(), "GET /v1/me", &id(bot())),
             Holding::BotHistory => Attempt::request(bot(), &history, NEWS),
-            Holding::BotSocket => Attempt::Listen(self.listen(bot()).await),
+            Holding::BotSocket => self.listen(bot(), None).await,
             Holding::BotStream => {
                 let (request, body) =
                     (format!("PUT /v1/rooms/{}/streams/1", self.room), json!({ "lease": self.room }));
@@ -318,11 +322,14 @@ impl<'a> Case<'a> {
         self.site.send(ADMINISTRATOR, &request, json!({ "exempt": true })).await;
     }
 
-    async fn listen(&self, by: &Rest) -> Box<Socket> {
-        let (mut socket, _) = socket(by, Encoding::Json, BTreeMap::new()).await;
-        open_room(&mut socket, &self.room).await;
+    /// With `messages`, the connection has a view.
+    async fn listen(&self, by: &Rest, messages: Option<usize>) -> Attempt {
+        let mut socket = Socket::connect(by.server(), Encoding::Json, "").await.unwrap();
+        let identify = json!({ "type": "identify", "token": by.session().access_token, "view": messages.map(|_| everything()) });
+        socket.send_raw(Message::text(identify.to_string())).await.unwrap();
+        open_room(&mut socket, &self.room, messages).await;
         frame_that(&mut socket, |frame| matches!(frame, ServerFrame::Opened(_)).then_some(())).await;
-        Box::new(socket)
+        Attempt::Listen(Box::new(socket), messages)
     }
 
     async fn device_code(&self) -> Attempt {

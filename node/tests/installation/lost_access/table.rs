@@ -76,6 +76,8 @@ listed! {
         History,
         /// A connection on which the room is open.
         Socket,
+        /// A connection whose view has the room and its messages.
+        View,
         /// Reading the answers to a command that the user has run.
         LateAnswer,
         FileUrl,
@@ -210,7 +212,7 @@ pub(super) fn expected(loss: Loss, holding: Holding) -> Expected {
             session.filter(|_| has_devices)
         }
         Holding::SetupToken => session.filter(|_| has_password),
-        Holding::History | Holding::Socket | Holding::FileUrl => room,
+        Holding::History | Holding::Socket | Holding::View | Holding::FileUrl => room,
         // The session has expired, and was not revoked.
         Holding::ScheduledMessage if loss == Loss::SuspendedAndBack => OK,
         Holding::LateAnswer | Holding::ScheduledMessage => room.filter(|_| has_devices),
