@@ -263,6 +263,8 @@ components:
               drafts: { type: boolean, description: The user's drafts. }
               later: { type: boolean, description: Scheduled messages and reminders. }
               settings: { type: boolean, description: "Preferences, notification settings and blocks." }
+              only_unread_threads: { type: boolean, description: Whether a snapshot leaves out the threads without unread replies. }
+              keeps: { type: boolean, description: Whether `read` leaves the inbox items that are kept new. }
               known: { type: array, items: { type: string }, description: The tags of the items that the client has. }
           resume:
             type: object
@@ -299,6 +301,8 @@ components:
           drafts: { $ref: '#/components/messages/client.identify/payload/properties/view/properties/drafts' }
           later: { $ref: '#/components/messages/client.identify/payload/properties/view/properties/later' }
           settings: { $ref: '#/components/messages/client.identify/payload/properties/view/properties/settings' }
+          only_unread_threads: { $ref: '#/components/messages/client.identify/payload/properties/view/properties/only_unread_threads' }
+          keeps: { $ref: '#/components/messages/client.identify/payload/properties/view/properties/keeps' }
           known: { $ref: '#/components/messages/client.identify/payload/properties/view/properties/known' }
     client.close:
       name: close

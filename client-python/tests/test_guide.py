@@ -90,6 +90,7 @@ def test_messages_are_shown_as_they_are_now(team):
 
     async def scenario():
         ada.chat.open(room)
+        erased = asyncio.create_task(eve.chat.run())
         seq, other = [await person.chat.send(room, {"text": "Helo", "colour": "red"}) for person in (bob, eve)]
         key = f"messages/{room}/{seq}"
         await bob.chat.send(room, {"text": "Hello"}, "edit", seq)
@@ -100,12 +101,16 @@ def test_messages_are_shown_as_they_are_now(team):
         await ada.shows(f"users/{bob.id}", display_name="Robert")
         with pytest.raises(printed["Refused"], match="forbidden"):
             await ada.chat.send(room, {"text": "Not mine"}, "edit", seq)
+        with pytest.raises(printed["Refused"], match="too_large"):
+            await ada.chat.send(room, {"text": "x" * 70_000})
         await bob.chat.send(room, {}, "deletion", seq)
         await ada.shows(key, body=None, masked="deleted")
         ada.server.admin("erase-user", "eve", "--yes")
         await ada.shows(f"messages/{room}/{other}", body=None, masked="erased")
+        with pytest.raises(printed["Refused"]):
+            await erased
 
-    run([ada, bob, eve], scenario)
+    run([ada, bob], scenario)
 
 
 def test_messages_are_stored_once_and_in_order_through_a_killed_server(team):

@@ -123,6 +123,7 @@ struct View {
     /// Whether the actors have begun to report changes. A snapshot from before that could miss one.
     is_connected: bool,
     needs_snapshot: bool,
+    refill: Refill,
     /// In order.
     blocked: Vec<UserId>,
     rooms: RoomRows,
@@ -131,6 +132,14 @@ struct View {
     timelines: Timelines,
     own: OwnItems,
     profiles: KnownProfiles,
+}
+
+/// The lists that the snapshot has cut off; for threads, among the unread ones.
+#[derive(Default)]
+struct Refill {
+    rooms: bool,
+    inbox: bool,
+    threads: bool,
 }
 
 /// New entries of a room, oldest first, and the earlier messages that they change.
@@ -154,6 +163,7 @@ impl View {
             request,
             is_connected: false,
             needs_snapshot: true,
+            refill: Refill::default(),
             blocked: Vec::new(),
             rooms: RoomRows::default(),
             inbox: InboxItems::default(),
@@ -174,7 +184,7 @@ impl View {
 
     /// After a failure, nobody knows which items are current, so a new snapshot follows.
     async fn take(&mut self, event: Event) {
-        let mut batch = Batch::default();
+        let (mut batch, was_short) = (Batch::default(), self.short_lists());
         match in_time(async {
             self.handle(event, &mut batch).await?;
             self.complete(&mut batch).await
@@ -184,6 +194,7 @@ impl View {
             Some(()) => self.send(batch).await,
             None => self.needs_snapshot = true,
         }
+        self.needs_snapshot |= self.short_lists().into_iter().zip(was_short).any(|(is, was)| is && !was);
         let mut pause = RETRY_PAUSES.0;
         while self.is_connected && self.needs_snapshot {
             match in_time(self.snapshot()).await {
@@ -197,11 +208,21 @@ impl View {
         }
     }
 
+    /// For each list, whether it was cut off and has less than half of the items that the client has asked for.
+    fn short_lists(&self) -> [bool; 3] {
+        let (Refill { rooms, inbox, threads }, asked) = (&self.refill, &self.request);
+        [
+            *rooms && 2 * self.rooms.len() < asked.rooms,
+            *inbox && 2 * self.inbox.len() < asked.inbox,
+            *threads && 2 * self.threads.unread() < asked.threads,
+        ]
+    }
+
     async fn snapshot(&mut self) -> Result<Batch, Error> {
         let busy = || Refusal::new(ErrorCode::Overloaded, "too many clients are connecting");
         let _turn = self.sources.start_queue.enter(self.user).await.ok_or_else(busy)?;
         let mut batch = Batch::default();
-        self.profiles = KnownProfiles::default();
+        (self.profiles, self.refill) = Default::default();
         batch.need_profile(self.user, None);
         self.load_inbox(&mut batch).await?;
         self.load_rooms(&mut batch).await?;
@@ -244,7 +265,6 @@ impl View {
         };
         let is_for_client = match &frame {
             ServerFrame::Latest(_) => self.tap.socket.wants_latest(),
-            ServerFrame::Changed(changed) => changed.preferences,
             ServerFrame::Heads(_) | ServerFrame::Totals(_) | ServerFrame::Draft(_) => false,
             ServerFrame::Entries(_) | ServerFrame::Gap(_) | ServerFrame::Reset(_) => false,
             _ => true,

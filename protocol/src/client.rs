@@ -200,8 +200,8 @@ pub struct Send {
     pub target: Option<Seq>,
     /// The content.
     pub body: Body,
-    /// W3C trace context of the client's own span, if the message belongs to a trace.
-    pub traceparent: Option<Box<str>>,
+    /// W3C trace context of the client's own span, if the message belongs to a trace. It is boxed to keep [`ClientFrame`] small.
+    pub traceparent: Option<Box<String>>,
     /// The last entry of the room that the author had been shown. The message moves their read mark only if no other user's message
     /// follows that entry.
     pub seen: Option<Seq>,
@@ -232,7 +232,7 @@ impl Serialize for Send {
             target: *target,
             body: Cow::Borrowed(body),
             seen: *seen,
-            traceparent: traceparent.as_deref().map(Cow::Borrowed),
+            traceparent: traceparent.as_deref().map(Cow::from),
         };
         fields.serialize(serializer)
     }
@@ -270,7 +270,8 @@ impl TryFrom<SendFields<'_>> for Send {
             (None, None, None) => (Self::NO_WRITER, 0),
             (None, ..) => return Err("`writer` and `n` belong together"),
         };
-        let (kind, body, traceparent) = (kind.into_owned(), body.into_owned(), traceparent.map(Into::into));
+        let (kind, body, traceparent) =
+            (kind.into_owned(), body.into_owned(), traceparent.map(|text| Box::new(text.into_owned())));
         Ok(Self { room, writer, n, kind, target, body, traceparent, seen, is_keyed: key.is_some() })
     }
 }

@@ -28,6 +28,9 @@ pub struct ViewRequest {
     /// So many followed threads, those with unread replies first. At most [`MAX_LISTED`].
     #[serde(default, skip_serializing_if = "is_default", deserialize_with = "input::or_default")]
     pub threads: usize,
+    /// Whether a snapshot leaves out the threads without unread replies.
+    #[serde(default, skip_serializing_if = "is_default", deserialize_with = "input::or_default")]
+    pub only_unread_threads: bool,
     /// The user's drafts.
     #[serde(default, skip_serializing_if = "is_default", deserialize_with = "input::or_default")]
     pub drafts: bool,
@@ -37,6 +40,9 @@ pub struct ViewRequest {
     /// Preferences, notification settings and blocks.
     #[serde(default, skip_serializing_if = "is_default", deserialize_with = "input::or_default")]
     pub settings: bool,
+    /// Whether a `read` leaves the inbox items that are kept new, because the client ticks them off itself.
+    #[serde(default, skip_serializing_if = "is_default", deserialize_with = "input::or_default")]
+    pub keeps: bool,
     /// The [tags](ViewChanges::tags) of the items that the client has, which are not sent again. Without this list, the client gets no
     /// tags.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -58,9 +58,13 @@ impl SessionContext {
     pub(super) fn entry_of(&self, send: Send) -> (NewEntry, Span) {
         let Send { room, writer, n, kind, target, body, traceparent, seen, .. } = send;
         let (user, trace) = (self.session.user, TraceContext::NONE);
-        let seen = Seen::of(user, seen, self.state.seen_by_default(room));
+        // A view may show only a thread of the room, and its client says what it has read.
+        let is_in_view = self.view.as_ref().is_some_and(|view| view.shows(room));
+        let seen =
+            Seen::of(user, seen, if is_in_view { Seen::Marked } else { self.state.seen_by_default(room) });
         let mut entry = NewEntry { user, writer, n, kind, target, body, seen, trace };
-        let span = self.gateway.send_tracer.sends(room, &mut entry, traceparent.as_deref());
+        let span =
+            self.gateway.send_tracer.sends(room, &mut entry, traceparent.as_deref().map(String::as_str));
         (entry, span)
     }
 

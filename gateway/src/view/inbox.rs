@@ -45,6 +45,10 @@ impl Held {
 }
 
 impl InboxItems {
+    pub(super) fn len(&self) -> usize {
+        self.0.len()
+    }
+
     /// The new items that the counts of a room, or of all rooms, lack because they are before the read mark, and the mentions among them.
     pub(super) fn kept(&self, room: Option<RoomId>) -> (u64, u64) {
         let all = self.0.iter().filter(|item| room.is_none_or(|room| room == item.room));
@@ -87,16 +91,20 @@ impl View {
     pub(super) async fn load_inbox(&mut self, batch: &mut Batch) -> Result<(), Error> {
         let (messages, mut items) = (&self.sources.operations.messages, Vec::new());
         if self.request.inbox > 0 {
-            items = messages.inbox(self.user, None, self.request.inbox).await?.items;
+            let page = messages.inbox(self.user, None, self.request.inbox).await?;
+            (items, self.refill.inbox) = (page.items, page.next.is_some());
         }
+        let (listed, shows_inbox) = (
+            BTreeSet::from_iter(items.iter().map(|item| (item.room, item.entry.entry.seq))),
+            self.request.inbox > 0,
+        );
+        let is_wanted = |room, seq, is_new| (is_new || shows_inbox) && !listed.contains(&(room, seq));
         let mut next = Some(None);
         while let Some(from) = next {
-            let page = messages.inbox_states(self.user, from).await?;
+            let page = messages.inbox_states(self.user, from, is_wanted).await?;
             items.extend(page.items);
             next = page.next.map(Some);
         }
-        items.sort_by_key(|item| (item.room, item.entry.entry.seq));
-        items.dedup_by_key(|item| (item.room, item.entry.entry.seq));
         self.inbox.0 = items.into_iter().map(|item| self.put_inbox_item(item, &[], batch)).collect();
         Ok(())
     }
@@ -147,7 +155,8 @@ impl View {
             is_after_mark: item.is_after_mark,
             state: item.has_state.then_some(item.is_unread),
         };
-        let item = (self.sources.forms.inbox_item)(item);
+        let mut item = (self.sources.forms.inbox_item)(item);
+        item["has_state"] = held.state.is_some().into();
         held.digest = digest("", &item);
         if self.request.inbox > 0 && !old.iter().any(|old| (old.seq, old.digest) == (held.seq, held.digest)) {
             batch.put_in(held.room, held.key(), item);
@@ -190,7 +199,7 @@ impl View {
             item.state == Some(true) && item.seq <= seq && (item.room, item.thread()) == (room, thread)
         };
         let done = Vec::from_iter(self.inbox.0.iter().filter(is_shown).map(|item| item.seq));
-        if !done.is_empty() {
+        if !done.is_empty() && !self.request.keeps {
             let change = Change { done, ..Change::default() };
             self.sources.operations.messages.change_inbox_states(self.user, room, &change).await?;
         }

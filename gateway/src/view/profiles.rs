@@ -44,10 +44,8 @@ impl View {
         let users = Vec::from_iter(BTreeSet::from_iter(people.into_iter().map(|(user, _)| user)));
         for profile in self.read_profiles(&users).await? {
             let Some(user) = id_in(&profile["id"]) else { continue };
-            if profile["disabled"] == true
-                && profile["display_name"] == ERASED_NAME
-                && insert(&mut self.profiles.erased, user)
-            {
+            if profile["disabled"] == true && profile["display_name"] == ERASED_NAME {
+                insert(&mut self.profiles.erased, user);
                 // Their messages may be anywhere in the view.
                 self.needs_snapshot |= batch.renewed.contains(&user);
             }
@@ -56,7 +54,7 @@ impl View {
         if self.profiles.users.len() + users.len() > MAX_KNOWN {
             self.profiles.users.clear();
         }
-        users.into_iter().for_each(|user| _ = insert(&mut self.profiles.users, user));
+        users.into_iter().for_each(|user| insert(&mut self.profiles.users, user));
         batch.visit_messages(|_, message| self.hide_content(message));
         Ok(())
     }
@@ -108,7 +106,8 @@ fn id_in(value: &Value) -> Option<UserId> {
     value.as_str()?.parse().ok()
 }
 
-/// Returns whether the user was missing.
-fn insert(sorted: &mut Vec<UserId>, user: UserId) -> bool {
-    sorted.binary_search(&user).map_err(|place| sorted.insert(place, user)).is_err()
+fn insert(sorted: &mut Vec<UserId>, user: UserId) {
+    if let Err(place) = sorted.binary_search(&user) {
+        sorted.insert(place, user);
+    }
 }

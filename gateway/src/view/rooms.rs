@@ -11,7 +11,7 @@ use protocol::{
     Entry, Kind, RoomId, Seq,
     current::CurrentMessage,
     encryption::changes_keys,
-    entry::{Durability, MembershipChange},
+    entry::{Durability, MembershipChange, Visibility},
     server::{Head, Totals},
     threads::ThreadReply,
 };
@@ -27,8 +27,7 @@ use super::{
 pub(super) struct RoomRows {
     /// By room.
     rows: Vec<Row>,
-    unread: u64,
-    mentions: u64,
+    totals: Totals,
 }
 
 #[derive(Clone, Copy)]
@@ -41,6 +40,10 @@ struct Row {
 }
 
 impl RoomRows {
+    pub(super) fn len(&self) -> usize {
+        self.rows.len()
+    }
+
     fn get(&mut self, room: RoomId) -> Option<&mut Row> {
         let place = self.rows.binary_search_by_key(&room, |row| row.room).ok()?;
         Some(&mut self.rows[place])
@@ -67,6 +70,7 @@ impl View {
             self.read_rooms(RecentQuery { limit: self.request.rooms, ..RecentQuery::default() }, batch)
                 .await?;
             self.rooms.rows.shrink_to_fit();
+            self.refill.rooms = self.rooms.len() == self.request.rooms;
             self.put_totals(batch);
         }
         Ok(())
@@ -91,6 +95,7 @@ impl View {
 
     async fn put_room(&mut self, listed: ListedRoom, batch: &mut Batch) -> Result<(), Error> {
         let (room, position) = (listed.mine.room.room, listed.position.unwrap_or_default());
+        let is_conversation = is_group(room) || listed.mine.room.visibility == Visibility::Direct;
         let people = Vec::from_iter(others(&listed));
         people.iter().for_each(|user| batch.need_profile(*user, Some(room)));
         self.rooms.set(Row {
@@ -106,7 +111,7 @@ impl View {
         let mut item = fields_of((self.sources.forms.room)(self.sources.operations.clone(), listed).await?);
         // Each join would change it for all members.
         item.remove("member_count");
-        item.insert("people".to_owned(), json!(people));
+        item.extend(is_conversation.then(|| ("people".to_owned(), json!(people))));
         item.extend(fields_of(last).into_iter().chain(fields_of(counts)));
         batch.put_in(room, key(room), item.into());
         Ok(())
@@ -118,16 +123,17 @@ impl View {
     }
 
     pub(super) fn set_totals(&mut self, totals: Totals, batch: &mut Batch) {
-        (self.rooms.unread, self.rooms.mentions) = (totals.unread, totals.mentions);
+        self.rooms.totals = totals;
         self.put_totals(batch);
     }
 
     pub(super) fn put_totals(&self, batch: &mut Batch) {
-        let ((kept, kept_mentions), RoomRows { unread, mentions, .. }) = (self.inbox.kept(None), &self.rooms);
+        let ((kept, kept_mentions), Totals { rooms, unread_rooms, unread, mentions }) =
+            (self.inbox.kept(None), self.rooms.totals);
         if self.request.rooms > 0 {
             batch.put(
                 "totals".to_owned(),
-                json!({ "unread": unread + kept, "mentions": mentions + kept_mentions }),
+                json!({ "rooms": rooms, "unread_rooms": unread_rooms, "unread": unread + kept, "mentions": mentions + kept_mentions }),
             );
         }
     }

@@ -21,6 +21,11 @@ struct Row {
 }
 
 impl ThreadRows {
+    /// How many have unread replies.
+    pub(super) fn unread(&self) -> usize {
+        self.0.iter().filter(|row| row.unread > 0).count()
+    }
+
     fn get(&mut self, room: RoomId, root: Seq) -> Option<&mut Row> {
         self.0.iter_mut().find(|row| (row.room, row.root) == (room, root))
     }
@@ -33,7 +38,10 @@ impl ThreadRows {
 impl View {
     pub(super) async fn load_threads(&mut self, batch: &mut Batch) -> Result<(), Error> {
         self.threads.0 = Vec::new();
-        self.read_threads(ThreadFilter { only_unread: false, room: None, root: None }, batch).await
+        let filter = ThreadFilter { only_unread: self.request.only_unread_threads, room: None, root: None };
+        self.refill.threads =
+            self.read_threads(filter, batch).await? && self.threads.unread() == self.threads.0.len();
+        Ok(())
     }
 
     /// Reads one thread of a room again, or all.
@@ -45,22 +53,23 @@ impl View {
     ) -> Result<(), Error> {
         let is_meant = |row: &mut Row| row.room == room && root.is_none_or(|root| root == row.root);
         self.threads.0.extract_if(.., is_meant).for_each(|row| batch.delete(key(room, row.root)));
-        self.read_threads(ThreadFilter { only_unread: false, room: Some(room), root }, batch).await
+        self.read_threads(ThreadFilter { only_unread: false, room: Some(room), root }, batch).await.map(drop)
     }
 
-    async fn read_threads(&mut self, filter: ThreadFilter, batch: &mut Batch) -> Result<(), Error> {
+    /// Returns whether there are more.
+    async fn read_threads(&mut self, filter: ThreadFilter, batch: &mut Batch) -> Result<bool, Error> {
         if self.request.threads == 0 {
-            return Ok(());
+            return Ok(false);
         }
         let messages = &self.sources.operations.messages;
-        for thread in
-            messages.followed_threads(self.user, filter, None, Some(self.request.threads)).await?.0.items
-        {
+        let (page, _) =
+            messages.followed_threads(self.user, filter, None, Some(self.request.threads)).await?;
+        for thread in page.items {
             let (room, root, last) = (thread.room, thread.root.entry.seq, thread.last.entry.seq);
             self.threads.0.push(Row { room, root, last, replies: thread.replies, unread: thread.unread });
             batch.put_in(room, key(room, root), (self.sources.forms.thread)(thread));
         }
-        Ok(())
+        Ok(page.next.is_some())
     }
 
     pub(super) async fn take_thread_heads(

@@ -1,12 +1,15 @@
 //! Views on one server.
 
+use std::time::Duration;
+
 use protocol::{ErrorCode, ServerFrame};
 use serde_json::{Value, json};
 
 use crate::support::{
     Server,
     busy_user::REST_LIMITS,
-    view::{Team, Viewer, random, say, scenarios},
+    view::{Team, Viewer, call, post, random, say, scenarios},
+    within,
 };
 
 async fn start() -> (Server, Team) {
@@ -40,6 +43,12 @@ async fn blocked_users_and_ticks_count_nowhere() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_kept_mention_counts_until_it_is_read() {
+    let (_server, team) = start().await;
+    scenarios::a_kept_mention_counts_until_it_is_read(team).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn sending_reads_only_what_was_shown() {
     let (_server, team) = start().await;
     scenarios::sending_reads_only_what_was_shown(team).await;
@@ -67,6 +76,49 @@ async fn a_view_stays_equal_to_a_snapshot() {
             .await;
     };
     futures_util::future::join_all((first..first + 3).map(run)).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_list_that_was_cut_off_is_refilled() {
+    let (_server, Team { ada, bob, room, .. }) = start().await;
+    for _ in 0..2 {
+        let root = say(&ada, room, "Lunch?").await;
+        post(&bob, room, "reply", Some(root), json!({ "text": "Soup", "thread": true })).await;
+    }
+    let newest = ada.create_room("Pond").await.unwrap();
+    let request = json!({ "rooms": 1, "threads": 1, "only_unread_threads": true });
+    let mut viewer = Viewer::resume(&ada, request, Default::default()).await;
+    let shown = viewer.view.under("threads/").next().unwrap().clone();
+    let (root, last) = (shown["root"]["seq"].as_u64().unwrap(), &shown["last"]["seq"]);
+    viewer.send(json!({ "type": "read", "room": room, "thread": root, "seq": last })).await;
+    viewer.shows(&format!("threads/{room}/{}", root - 2), json!({ "unread": 1 })).await;
+    assert!(viewer.item(&format!("rooms/{room}")).is_null());
+    call(&ada, &format!("DELETE /v1/rooms/{newest}"), Value::Null).await;
+    viewer.shows(&format!("rooms/{room}"), json!({ "name": "Garden" })).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_lost_messages_of_an_ephemeral_room_stop_counting_when_it_is_opened() {
+    let server = Server::start(&[("ROOMS__IDLE_S", "1")]);
+    let Team { ada, bob, .. } = Team::create([&server; 3], "").await;
+    let new = json!({ "name": "Stage", "visibility": "public", "durability": "ephemeral" });
+    let room = serde_json::from_value(call(&bob, "POST /v1/rooms", new).await["id"].take()).unwrap();
+    ada.join(room).await.unwrap();
+    // The room stays while somebody has it open.
+    let (mut viewer, mut listener) = (Viewer::connect(&ada).await, Viewer::connect(&bob).await);
+    listener.open(room, None).await;
+    let (key, seq) = (&format!("rooms/{room}"), say(&bob, room, "Soon gone").await);
+    viewer.shows(key, json!({ "head": seq, "last": { "seq": seq } })).await;
+    drop(listener);
+    within("the room's end", async {
+        while !call(&ada, &format!("GET /v1/rooms/{room}"), Value::Null).await["last"].is_null() {
+            tokio::time::sleep(Duration::from_secs(3)).await;
+        }
+    })
+    .await;
+    viewer.open(room, None).await;
+    viewer.shows(key, json!({ "unread": 0, "last": null })).await;
+    viewer.shows("totals", json!({ "unread": 0 })).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -19,5 +19,6 @@ async fn views_show_the_changes_on_all_servers() {
     scenarios::sending_reads_only_what_was_shown(team("4").await).await;
     scenarios::the_server_completes_messages_with_keys(team("5").await).await;
     scenarios::a_client_that_returns_gets_only_the_changes(team("6").await).await;
+    scenarios::a_kept_mention_counts_until_it_is_read(team("7").await).await;
     random::a_view_stays_equal_to_a_snapshot(team("-random").await, 3).await;
 }

@@ -242,7 +242,7 @@ fn a_sound_history_exercises_every_promise_and_breaks_none() {
     let stories: Vec<_> = outcome.verdicts.iter().flat_map(|verdict| &verdict.stories).collect();
     assert!(stories.is_empty(), "{stories:?}");
     assert_eq!(outcome.not_exercised().collect::<Vec<_>>(), []);
-    assert_eq!((outcome.stored, outcome.acks, outcome.resumed), (11, 4, 1));
+    assert_eq!((outcome.stored, outcome.acks, outcome.resumed), (12, 4, 1));
 }
 
 #[test]

@@ -212,6 +212,7 @@ impl Client {
             ServerFrame::Typing(_)
             | ServerFrame::Heads(_)
             | ServerFrame::ReadMark(_)
+            | ServerFrame::Changed(_)
             | ServerFrame::Status(_) => {}
             other => panic!("unexpected {other:?}"),
         }

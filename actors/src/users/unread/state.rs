@@ -298,6 +298,17 @@ impl UnreadState {
         }
     }
 
+    /// No update says that an ephemeral room has ended, so its lost messages may still count.
+    fn check_for_restart(&mut self, user: UserId, room: RoomId) {
+        let ephemeral = self.rooms.get(&room).filter(|watched| watched.is_ephemeral());
+        if ephemeral
+            .zip(self.membership(user, room))
+            .is_some_and(|(watched, it)| it.mark.seq < watched.head.seq)
+        {
+            self.ask(user, room);
+        }
+    }
+
     /// Returns whether it is a member's, unread, and new.
     fn add_mention(&mut self, room: RoomId, mention: Mention) -> bool {
         let Mention { user, seq, .. } = mention;
@@ -342,7 +353,9 @@ impl UnreadState {
     /// Moves a member's mark forward. However this node has learnt of that, all the user's sessions are owed the mark.
     fn mark_found(&mut self, user: UserId, room: RoomId, seq: Seq, out: &mut Vec<Output>) {
         let Some(head) = self.rooms.get(&room).map(|watched| watched.head) else { return };
-        let Some(mark) = self.mark_mut(user, room).filter(|mark| seq > mark.seq) else { return };
+        let Some(mark) = self.mark_mut(user, room).filter(|mark| seq > mark.seq) else {
+            return self.check_for_restart(user, room);
+        };
         *mark = head.at(seq);
         self.owe_mark(user, room);
         if let Entry::Occupied(mut mentions) = self.mentions.entry((user, room)) {
@@ -361,6 +374,9 @@ impl UnreadState {
 impl UnreadState {
     /// Notes that a session has opened or closed a room.
     pub(super) fn open(&mut self, user: UserId, id: SessionId, room: RoomId, open: bool) {
+        if open {
+            self.check_for_restart(user, room);
+        }
         let Some(connected) = self.users.get_mut(&user) else { return };
         // The user may have been removed since.
         let may_open = !connected.is_loaded || connected.is_in(room);

@@ -106,6 +106,8 @@ impl Deletion {
         // Last, and the user after their bots: a repeat finds the bots through the user's documents.
         for &account in accounts.iter().rev().filter(|_| failures == 0) {
             self.account_states.delete_documents_of(account).await?;
+            // Views may have read the rest of the profile, and the messages, since the first announcement.
+            self.users.profile_changed(account);
         }
         progress.report(ErasureReport::Totals(totals)).await;
         if failures > 0 {

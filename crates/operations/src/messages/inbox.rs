@@ -30,9 +30,14 @@ impl Messages {
         Ok(inbox::in_room(&*self.store, user, room, newest, limit, self.clock.now()).await?)
     }
 
-    /// A page of the items that have a state of their own.
-    pub async fn inbox_states(&self, user: UserId, from: Option<RoomId>) -> Result<StatesPage, Error> {
-        Ok(states::page(&*self.store, user, from, self.clock.now()).await?)
+    /// A page of the items that have a state of their own. See [`states::page`].
+    pub async fn inbox_states(
+        &self,
+        user: UserId,
+        from: Option<RoomId>,
+        is_wanted: impl Fn(RoomId, Seq, bool) -> bool,
+    ) -> Result<StatesPage, Error> {
+        Ok(states::page(&*self.store, user, from, is_wanted, self.clock.now()).await?)
     }
 
     /// Changes the states in a room, and tells the user's devices. Returns all of the room's items that have one.

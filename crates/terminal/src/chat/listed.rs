@@ -75,14 +75,13 @@ impl ChatState {
     /// An item has the ids of its people in place of their profiles.
     fn room_of(&self, item: &Value) -> Option<Room> {
         let mut item = item.as_object()?.clone();
-        let ids = Vec::<UserId>::deserialize(item.remove("people").unwrap_or_default()).unwrap_or_default();
-        let mut people = Vec::from_iter(ids.iter().filter_map(|user| self.people.get(user).cloned()));
+        let ids = item.remove("people").and_then(|ids| Vec::<UserId>::deserialize(ids).ok());
+        let people =
+            ids.map(|ids| Vec::from_iter(ids.iter().filter_map(|user| self.people.get(user).cloned())));
         let room = Room::deserialize(Value::Object(item)).ok()?;
         Some(match room.visibility {
-            Visibility::Direct => Room { peer: people.pop(), ..room },
-            Visibility::Public | Visibility::Private => {
-                Room { people: Some(people).filter(|all| !all.is_empty()), ..room }
-            }
+            Visibility::Direct => Room { peer: people.and_then(|mut people| people.pop()), ..room },
+            Visibility::Public | Visibility::Private => Room { people, ..room },
         })
     }
 

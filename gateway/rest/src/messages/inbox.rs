@@ -110,7 +110,8 @@ async fn list_states(
 ) -> Result<Answer<Items<InboxItemView>>, Problem> {
     let parse =
         |cursor: String| cursor.parse().map_err(|_| Problem::field("cursor", "belongs to another list"));
-    let page = rest.messages.inbox_states(caller.user, cursor.map(parse).transpose()?).await?;
+    let page =
+        rest.messages.inbox_states(caller.user, cursor.map(parse).transpose()?, |_, _, _| true).await?;
     let items = page.items.into_iter().map(Into::into).collect();
     Ok(Answer(Items { items, next: page.next.map(|room| room.to_string()) }))
 }

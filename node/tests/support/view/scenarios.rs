@@ -92,10 +92,14 @@ pub(crate) async fn open_rooms_have_messages_as_they_are_now(
 
     post(&bob, room, "deletion", Some(old), json!({})).await;
     viewer.shows(&key(old), json!({ "masked": "deleted", "body": null })).await;
+    let item = &format!("inbox/{room}/{}", mention(&eve, room, &ada).await);
+    viewer.shows(item, json!({ "unread": true })).await;
     server.admin(&["erase-user", &eve.session().user.name, "--yes"], "");
     for key in [&key(seq), reply] {
         viewer.shows(key, json!({ "masked": "erased", "body": null, "reactions": null })).await;
     }
+
+    viewer.shows(item, Value::Null).await;
 
     viewer.send(json!({ "type": "close", "id": 2, "room": room })).await;
     viewer.shows(&key(seq), Value::Null).await;
@@ -188,6 +192,27 @@ pub(crate) async fn blocked_users_and_ticks_count_nowhere(Team { ada, bob, eve, 
     viewer.shows(&format!("messages/{room}/{after}"), json!({ "body": { "text": "Look" } })).await;
 }
 
+pub(crate) async fn a_kept_mention_counts_until_it_is_read(Team { ada, bob, room, .. }: Team) {
+    let (key, mut request) = (&format!("rooms/{room}"), everything());
+    request["keeps"] = true.into();
+    let (mut keeper, mut simple) =
+        (Viewer::resume(&ada, request, Default::default()).await, Viewer::connect(&ada).await);
+    let (skipped, last) = (mention(&bob, room, &ada).await, say(&bob, room, "More").await);
+    let (item, read) =
+        (&format!("inbox/{room}/{skipped}"), json!({ "type": "read", "room": room, "seq": last }));
+    call(&ada, &format!("PATCH /v1/rooms/{room}/inbox"), json!({ "keep": { "after": 0, "upto": last } }))
+        .await;
+    keeper.shows(item, json!({ "has_state": true })).await;
+    keeper.send(read.clone()).await;
+    for viewer in [&mut keeper, &mut simple] {
+        viewer.shows(key, json!({ "read_seq": last, "unread": 1, "mentions": 1 })).await;
+        viewer.shows("totals", json!({ "rooms": 1, "unread": 1, "mentions": 1 })).await;
+    }
+    simple.send(read).await;
+    keeper.shows(key, json!({ "unread": 0, "mentions": 0 })).await;
+    keeper.shows(item, json!({ "unread": false })).await;
+}
+
 pub(crate) async fn sending_reads_only_what_was_shown(Team { ada, bob, room, .. }: Team) {
     let (key, keys) = (&format!("rooms/{room}"), &mut Random(3));
     let mut viewer = Viewer::connect(&ada).await;
@@ -206,11 +231,13 @@ pub(crate) async fn sending_reads_only_what_was_shown(Team { ada, bob, room, .. 
     stays_new(&mut viewer, own).await;
     let own = say(&ada, room, "By REST").await;
     stays_new(&mut viewer, own).await;
-    viewer.open(room, None).await;
-    let own = viewer.post(keys.writer(), message(shown)).await.unwrap();
-    stays_new(&mut viewer, own).await;
+    viewer.open(room, Some(shown)).await;
+    for seen in [None, Some(shown)] {
+        let own = viewer.post(keys.writer(), message(seen)).await.unwrap();
+        stays_new(&mut viewer, own).await;
+    }
 
-    let own = viewer.post(keys.writer(), message(missed)).await.unwrap();
+    let own = viewer.post(keys.writer(), message(Some(missed))).await.unwrap();
     viewer.shows(key, json!({ "head": own, "read_seq": own, "unread": 0, "mentions": 0 })).await;
 }
 

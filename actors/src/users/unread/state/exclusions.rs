@@ -137,7 +137,7 @@ impl UnreadState {
         if matches!(change, OwnChange::Settings | OwnChange::Later) || !self.users.contains_key(&user) {
             return;
         }
-        self.repairs.add_user(user, Scope::Mentions, true);
+        self.repairs.add_user(user, Scope::Exclusions, true);
         // A view adds the items that are kept new to these counts.
         if let OwnChange::Inbox(room) = change {
             self.owe_head_to_views(user, room);

@@ -134,7 +134,8 @@ pub async fn change(
     Ok((with_states(items, &states, &blocked), is_changed))
 }
 
-/// Lists the items that are kept new, and those that are done although they are after their read mark.
+/// Lists the items that are kept new, and those that are done although they are after their read mark. `is_wanted` gets the room and
+/// the entry of each, and whether it is new, before it is read.
 ///
 /// # Errors
 /// When the store fails.
@@ -142,6 +143,7 @@ pub async fn page(
     store: &dyn Store,
     user: UserId,
     from: Option<RoomId>,
+    is_wanted: impl Fn(RoomId, Seq, bool) -> bool,
     now: Millis,
 ) -> Result<StatesPage, StoreError> {
     let ids = (from.map_or(0, RoomId::as_u128), u128::MAX);
@@ -151,7 +153,8 @@ pub async fn page(
         if place == PAGE_ROOMS || items.len() >= PAGE_ITEMS {
             return Ok(StatesPage { items, next: Some(states.room) });
         }
-        let seqs = Vec::from_iter(states.deviating());
+        let wanted = |seq: &Seq| is_wanted(states.room, *seq, states.is_unread(*seq) == Some(true));
+        let seqs = Vec::from_iter(states.deviating().filter(wanted));
         if !seqs.is_empty()
             && let Some(readable) = Readable::if_any(store, user, ReadAs::Member, states.room).await?
         {
