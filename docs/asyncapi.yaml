@@ -629,7 +629,7 @@ components:
           all: { type: boolean, description: "Whether drafts, threads and inbox states may have changed, too." }
     server.blocks:
       name: blocks
-      summary: All users whom the user has blocked. Sent before the first counts unless there are none, and after each change.
+      summary: Up to 3,000 users whom the user has blocked. Sent before the first counts unless there are none, and after each change.
       payload:
         type: object
         required: [type, users]

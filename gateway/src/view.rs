@@ -34,7 +34,7 @@ use operations::{Error, Operations, messages::shared::Origin};
 use protocol::{
     Entry, ErrorCode, Kind, RoomId, Seq, ServerFrame, UserId,
     client::{Open, Read},
-    server::{Heads, Latest},
+    server::{Blocks, Heads, Latest},
     view::ViewRequest,
 };
 use tokio::time::{sleep, timeout};
@@ -265,7 +265,10 @@ impl View {
         };
         let is_for_client = match &frame {
             ServerFrame::Latest(_) => self.tap.socket.wants_latest(),
-            ServerFrame::Heads(_) | ServerFrame::Totals(_) | ServerFrame::Draft(_) => false,
+            ServerFrame::Heads(_)
+            | ServerFrame::Totals(_)
+            | ServerFrame::Draft(_)
+            | ServerFrame::Blocks(_) => false,
             ServerFrame::Entries(_) | ServerFrame::Gap(_) | ServerFrame::Reset(_) => false,
             _ => true,
         };
@@ -273,7 +276,11 @@ impl View {
             self.push(bytes).await;
         }
         match frame {
-            ServerFrame::Blocks(blocks) => (self.blocked, self.needs_snapshot) = (blocks.users, true),
+            ServerFrame::Blocks(Blocks { users }) => {
+                let listed = Blocks { users: users.iter().take(Blocks::MAX_USERS).copied().collect() };
+                self.send_frames(vec![ServerFrame::Blocks(listed)]).await;
+                (self.blocked, self.needs_snapshot) = (users, true);
+            }
             ServerFrame::Totals(totals) => {
                 self.is_connected = true;
                 self.set_totals(totals, batch);

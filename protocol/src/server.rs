@@ -375,8 +375,13 @@ pub struct Changed {
 /// The users whom the user has blocked: before the first counts unless there are none, and after each change.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Blocks {
-    /// All of them.
+    /// At most [`Self::MAX_USERS`] of them.
     pub users: Vec<UserId>,
+}
+
+impl Blocks {
+    /// So many fit into the smallest outbox of a connection.
+    pub const MAX_USERS: usize = 3_000;
 }
 
 /// The new entries of a room that is not open, before the [`Heads`] that announces them. Best effort, and only for

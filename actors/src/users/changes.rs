@@ -43,12 +43,17 @@ impl Users {
         self.show(
             user,
             &ServerFrame::Changed(Changed { profiles: vec![user], preferences: false, all: false }),
+            FrameClass::Ephemeral,
         );
         self.presence.cast(PresenceMessage::ProfileChanged(user));
     }
 
     pub(crate) fn show_change(&self, user: UserId, change: OwnChange) {
-        self.show(user, &ServerFrame::Changed(Changed { preferences: true, ..Changed::default() }));
+        self.show(
+            user,
+            &ServerFrame::Changed(Changed { preferences: true, ..Changed::default() }),
+            FrameClass::Answer,
+        );
         for socket in self.remote.sessions.of(user).iter().filter(|socket| socket.session.outbox.wants_view())
         {
             socket.session.outbox.notify(Notice::Changed(change));
@@ -57,15 +62,14 @@ impl Users {
     }
 
     pub(crate) fn show_changed_draft(&self, user: UserId, draft: &DraftChanged) {
-        self.show(user, &ServerFrame::Draft(draft.clone()));
+        self.show(user, &ServerFrame::Draft(draft.clone()), FrameClass::Answer);
     }
 
-    /// Pushes a frame to the user's sessions on this node. Best effort.
-    pub(super) fn show(&self, user: UserId, frame: &ServerFrame) {
+    /// Pushes a frame to the user's sessions on this node. A connection without space for an answer ends, so its client reloads.
+    pub(super) fn show(&self, user: UserId, frame: &ServerFrame, class: FrameClass) {
         for socket in self.remote.sessions.of(user) {
             let outbox = &socket.session.outbox;
-            _ = outbox
-                .push(&[self.environment.encode.encode(frame, outbox.encoding())], FrameClass::Ephemeral);
+            _ = outbox.push(&[self.environment.encode.encode(frame, outbox.encoding())], class);
         }
     }
 }

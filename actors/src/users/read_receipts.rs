@@ -28,6 +28,7 @@ use crate::{
         servers::Servers,
         wire::{PeerMessage, RawId},
     },
+    session::FrameClass,
 };
 
 /// Marks that may wait to be announced: under 1 MB. Further ones are dropped, and clients see them when they next open the room.
@@ -168,7 +169,7 @@ impl Users {
     }
 
     pub(crate) fn show_receipt(&self, to: UserId, receipt: ReadReceipt) {
-        self.show(to, &ServerFrame::Receipt(receipt));
+        self.show(to, &ServerFrame::Receipt(receipt), FrameClass::Ephemeral);
     }
 
     fn settings_version(&self) -> u64 {

@@ -374,7 +374,8 @@ impl UnreadState {
 impl UnreadState {
     /// Notes that a session has opened or closed a room.
     pub(super) fn open(&mut self, user: UserId, id: SessionId, room: RoomId, open: bool) {
-        if open {
+        // Other clients learn of a restart from `opened`.
+        if open && self.told_sessions(user).any(|to| to.session.id == id && to.wants_view) {
             self.check_for_restart(user, room);
         }
         let Some(connected) = self.users.get_mut(&user) else { return };

@@ -180,10 +180,9 @@ impl UnreadState {
     }
 }
 
+/// A view needs all blocked users, and cuts the frame itself.
 pub(super) fn blocks_frame(to: &UnreadSession, blocked: &[UserId]) -> Output {
-    Output::Push(
-        to.session.clone(),
-        ServerFrame::Blocks(Blocks { users: blocked.to_vec() }),
-        FrameClass::Stream,
-    )
+    let users =
+        blocked.iter().take(if to.wants_view { usize::MAX } else { Blocks::MAX_USERS }).copied().collect();
+    Output::Push(to.session.clone(), ServerFrame::Blocks(Blocks { users }), FrameClass::Answer)
 }

@@ -10,6 +10,7 @@ use store::{
     rules::{
         notifications::notify::NotificationRule,
         read_marks::{
+            exclusions::BLOCK_DEPTH,
             log_summary::{LogSummary, read_tail},
             read_state::ReadState,
         },
@@ -29,6 +30,7 @@ struct Reader<'a> {
     room: RoomId,
     log: Vec<Entry>,
     first: Seq,
+    head: Seq,
     joined: Seq,
     mark: Seq,
     blocked: Vec<UserId>,
@@ -43,13 +45,14 @@ pub(super) async fn check(server: &RestServer, room: RoomId, users: &[SignedInUs
         let Some(member) = store.member(room, user.id).await.unwrap().filter(|it| it.is_joined()) else {
             continue;
         };
-        let first = log.first();
+        let (first, head) = (log.first(), log.head());
         let mut log = log.range(0, log.head(), log.head() as usize).await.unwrap();
         log.retain(|entry| entry.body.is_some());
         let shown = server.get(&format!("/v1/rooms/{room}")).by(user).send().await.expect(200).json();
         let mark = shown["read_seq"].as_u64().unwrap();
         let blocked = store.blocked_by(user.id).await.unwrap();
-        let reader = Reader { server, user, room, log, first, joined: member.joined_seq, mark, blocked };
+        let reader =
+            Reader { server, user, room, log, first, head, joined: member.joined_seq, mark, blocked };
         reader.check_counts(&shown).await;
         reader.check_threads().await;
         reader.check_inbox().await;
@@ -95,6 +98,16 @@ impl Reader<'_> {
         entry.from != self.user.id && !self.blocked.contains(&entry.from)
     }
 
+    /// The counts of a room find a blocked user's messages only among its newest entries, and by their mentions of the user.
+    fn is_too_old_to_subtract(&self, entry: &Entry) -> bool {
+        self.blocked.contains(&entry.from) && entry.seq + BLOCK_DEPTH <= self.head
+    }
+
+    fn counts_in_room(&self, entry: &Entry) -> bool {
+        self.counts(entry)
+            || self.is_too_old_to_subtract(entry) && !mentions_of(entry).users.contains(&self.user.id)
+    }
+
     fn is_mentioned(&self, entry: &Entry) -> bool {
         let Mentions { users, room } = mentions_of(entry);
         room || users.contains(&self.user.id)
@@ -117,9 +130,10 @@ impl Reader<'_> {
 
     async fn check_counts(&self, shown: &Value) {
         let unread = |mark| self.messages_after(mark).filter(|entry| is_in_room(entry));
-        let mentions =
-            unread(self.mark).filter(|entry| self.counts(entry) && self.is_mentioned(entry)).count() as u64;
-        let count = unread(self.mark).filter(|entry| self.counts(entry)).count() as u64;
+        let mentions = unread(self.mark)
+            .filter(|entry| self.counts_in_room(entry) && self.is_mentioned(entry))
+            .count() as u64;
+        let count = unread(self.mark).filter(|entry| self.counts_in_room(entry)).count() as u64;
         for room in [shown, &self.listed("rooms", "id").await[0], &self.listed("me/rooms", "id").await[0]] {
             assert_eq!(
                 ["unread", "mentions"].map(|key| room[key].as_u64().unwrap_or(0)),
@@ -130,7 +144,9 @@ impl Reader<'_> {
         let all = self.get(&format!("/v1/rooms/{}/unread", self.room)).await;
         assert_eq!(
             all["unread"],
-            unread(0).filter(|entry| !self.blocked.contains(&entry.from)).count(),
+            unread(0)
+                .filter(|entry| !self.blocked.contains(&entry.from) || self.is_too_old_to_subtract(entry))
+                .count(),
             "all messages that the user can read"
         );
         let (rows, derived_upto) = read_tail(&*self.server.store, self.room, self.mark).await.unwrap();

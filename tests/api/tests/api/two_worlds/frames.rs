@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use http::Method;
+use protocol::view::View;
 use serde_json::{Value, json};
 use tokio::net::TcpStream;
 use tokio_tungstenite::client_async;
@@ -24,6 +25,7 @@ pub(super) const ASKED: &[(&str, &[&str])] = &[
     ("send", &["ack", "refused"]),
     ("read", &["read_mark"]),
     ("watch", &["presence"]),
+    ("view", &["view"]),
 ];
 /// The other frames of clients, with the reason.
 pub(super) const NOT_SENT: &[(&str, &str)] = &[
@@ -45,6 +47,7 @@ pub(super) const NOT_AWAITED: &[(&str, &str)] = &[
     ("goodbye", "is about the connection"),
     ("receipt", "is compared when it comes"),
     ("draft", "is compared when it comes"),
+    ("blocks", "is compared when it comes"),
     ("profiles", "answers `authors`"),
     ("latest", "goes only to connections that ask for it"),
     ("totals", "goes only to connections that ask for it"),
@@ -65,18 +68,21 @@ pub(super) struct Socket {
 
 impl Socket {
     async fn connect(world: &World, viewer: Person, resume: Value) -> Self {
-        let address = world.gateway.local_addr();
-        let stream = TcpStream::connect(address).await.unwrap();
-        stream.set_nodelay(true).unwrap();
-        let (socket, _) = client_async(format!("ws://{address}/v1/socket"), stream).await.unwrap();
-        let mut socket =
-            Self { client: SocketClient::new(socket, 0), learned: BTreeMap::new(), has_open_room: false };
+        let mut socket = Self::open(world).await;
         let token = &world.user(viewer).token;
         let identify = json!({ "type": "identify", "token": token, "resume": resume });
         socket.ask(world, identify, &["welcome"]).await;
         let lobby = format!("room {}", json!(world.landmarks.lobby));
         socket.until(|learned| learned.contains_key(&lobby)).await;
         socket
+    }
+
+    async fn open(world: &World) -> Self {
+        let address = world.gateway.local_addr();
+        let stream = TcpStream::connect(address).await.unwrap();
+        stream.set_nodelay(true).unwrap();
+        let (socket, _) = client_async(format!("ws://{address}/v1/socket"), stream).await.unwrap();
+        Self { client: SocketClient::new(socket, 0), learned: BTreeMap::new(), has_open_room: false }
     }
 
     /// Sends a frame, and returns the first one of these kinds that follows.
@@ -179,7 +185,9 @@ pub(super) async fn live(world: &mut World) -> Vec<Answer> {
     let is_at = |head: Option<&Value>, seq: u64| head.is_some_and(|head| head["head"] == seq);
     for (viewer, socket) in &mut sockets {
         let profile = format!("profile {}", json!(world.id(*viewer)));
-        socket.until(|learned| learned.contains_key(&profile) && is_at(learned.get(&thread), reply)).await;
+        // Who has blocked somebody is not told which reply is new, because it may be theirs.
+        let is_told = |head: Option<&Value>| is_at(head, reply) || *viewer == Person::Bob && head.is_some();
+        socket.until(|learned| learned.contains_key(&profile) && is_told(learned.get(&thread))).await;
     }
     let last = world.post(Person::Ann, lobby, "message", None, json!({ "text": "The end" })).await;
     let mut answers = Vec::new();
@@ -232,6 +240,35 @@ pub(super) async fn read(world: &World, known: &Landmarks, viewer: Person) -> Ve
         &reply,
         socket.take(UNASKED),
     ));
+    answers.extend(read_view(world, known, viewer).await);
+    answers
+}
+
+/// Each answer is the whole view after a request.
+async fn read_view(world: &World, known: &Landmarks, viewer: Person) -> Vec<Answer> {
+    let (mut socket, mut view, mut answers) = (Socket::open(world).await, View::default(), Vec::new());
+    let open = |thread: Option<u64>| json!({ "type": "open", "id": 1, "room": known.room, "messages": 500, "thread": thread });
+    for request in [
+        json!({ "type": "identify", "token": world.user(viewer).token, "view": { "rooms": 1 } }),
+        json!({ "type": "view", "rooms": 100, "inbox": 100, "threads": 100, "drafts": true, "later": true, "settings": true }),
+        open(None),
+        open(Some(known.hidden[0])),
+    ] {
+        let mut reply = socket.ask(world, request.clone(), &["view", "error"]).await;
+        while reply["type"] != "error" {
+            if reply["type"] == "view" {
+                view.apply(serde_json::from_value(reply.clone()).unwrap());
+            }
+            if reply["complete"] == true {
+                break;
+            }
+            reply = socket.next().await;
+        }
+        if request["type"] != "identify" {
+            let text = format!("{} {}", reply["code"], json!(view.items));
+            answers.push(Answer { kind: "view".into(), ..answer(viewer, &request, &reply, text) });
+        }
+    }
     answers
 }
 
