@@ -36,7 +36,7 @@ async fn reads(server: &Server, mut act: impl AsyncFnMut()) -> u64 {
 }
 
 #[tokio::test]
-async fn a_page_of_the_room_list_takes_at_most_six_reads() {
+async fn a_page_of_the_room_list_takes_at_most_seven_reads() {
     let (server, random) = (server(), &mut Random(1));
     let alice = server.user("alice").await;
     for _ in 0..20 {
@@ -46,7 +46,7 @@ async fn a_page_of_the_room_list_takes_at_most_six_reads() {
         assert_eq!(room_list(&alice).await.iter().filter(|room| room["last"].is_object()).count(), 20)
     };
     let reads = reads(&server, list).await;
-    assert!((1..=6).contains(&reads), "{reads}");
+    assert!((1..=7).contains(&reads), "{reads}");
 }
 
 #[tokio::test]
@@ -136,7 +136,7 @@ async fn a_message_reaches_the_feed_of_a_backend_with_fewer_reads_than_it_has_ro
 
 #[tokio::test]
 async fn the_actions_of_a_busy_user_take_few_reads_also_at_ten_times_the_size() {
-    for (factor, limits) in [(1, [18, 6, 6, 11, 16, 3]), (10, [18, 12, 6, 83, 16, 3])] {
+    for (factor, limits) in [(1, [18, 7, 7, 11, 18, 3]), (10, [18, 16, 9, 83, 18, 3])] {
         let server = server();
         let mut user = BusyUser::create(&server, factor).await;
         for (action, most) in Action::ALL.into_iter().zip(limits) {

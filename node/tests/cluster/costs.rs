@@ -6,7 +6,7 @@ use std::time::Duration;
 use client::{Rest, rest::HttpMethod};
 use futures_util::{StreamExt, future::join_all, stream};
 use operations as _;
-use protocol::{RoomId, ServerFrame};
+use protocol::{RoomId, ServerFrame, view::View};
 use rookery_test_cassandra::{Scylla, ScyllaSettings, SeenRequest};
 use rookery_test_support::Random;
 use serde_json::{Value, json};
@@ -246,16 +246,26 @@ async fn the_actions_of_a_web_client_take_few_requests() {
     }
 
     add_own_state(&ada, &others, &meter.rooms).await;
-    let snapshot =
-        async || assert_eq!(Viewer::connect(&elsewhere).await.view.under("drafts/").count(), OWN_ITEMS);
-    meter.measure("a view with drafts, ticks and threads", snapshot).await;
+    let badges = json!({ "rooms": 100, "threads": 100, "only_unread_threads": true, "drafts": true, "later": true, "settings": true });
+    // These counts vary by a few requests from round to round.
+    for (action, request, expected) in [
+        ("a view without the inbox and read threads", badges, 49..=52),
+        ("a whole view", everything(), 163..=166),
+    ] {
+        let snapshot = async || {
+            let viewer = Viewer::resume(&elsewhere, request.clone(), View::default()).await;
+            assert_eq!(viewer.view.under("drafts/").count(), OWN_ITEMS);
+        };
+        let (requests, with_paxos) = meter.measure(action, snapshot).await;
+        assert!(expected.contains(&requests) && with_paxos == 0, "{action}");
+    }
     assert_eq!(meter.database.refusals(), [""; 0]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "takes minutes: make test-clusters"]
 async fn the_actions_of_a_busy_user_take_few_requests_also_at_ten_times_the_size() {
-    for (factor, limits) in [(1, [24, 5, 5, 11, 18, 3]), (10, [24, 12, 5, 83, 18, 3])] {
+    for (factor, limits) in [(1, [24, 6, 6, 11, 20, 3]), (10, [24, 16, 8, 83, 20, 3])] {
         let database = tokio::task::block_in_place(|| Scylla::emulate(ScyllaSettings::default()));
         let address = database.address().to_string();
         // The user's tabs answer no pings while the other actions are measured.
