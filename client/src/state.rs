@@ -380,7 +380,7 @@ impl ClientState {
             kind: pending.kind.clone(),
             target: pending.target,
             body: pending.wire_body().clone(),
-            traceparent: pending.traceparent.clone().map(Box::new),
+            traceparent: pending.traceparent.clone(),
             seen: pending.seen.or(nothing_seen),
             is_keyed: false,
         };

@@ -134,7 +134,7 @@ fn send() -> impl Strategy<Value = ClientFrame> {
                 kind,
                 target,
                 body,
-                traceparent: traceparent.map(Into::into),
+                traceparent,
                 seen: None,
                 is_keyed: false,
             })

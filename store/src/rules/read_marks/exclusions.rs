@@ -183,7 +183,7 @@ impl Authorship {
             let (after, span) = (head.saturating_sub(BLOCK_DEPTH).max(*mark), self.span(*room));
             let mut span = span.lock().await;
             span.extend(store, *room, after, *head).await?;
-            messages.clone_from(&span.messages);
+            messages.extend(span.messages.iter().filter(|message| message.seq > after));
             span.trim();
             named.extend(mentions);
             named.retain(|seq| (mark + 1..=after).contains(seq));
