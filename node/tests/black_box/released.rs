@@ -70,7 +70,7 @@ fn corrected(release: &str, status: &Value, expected: Value) -> (Value, Value) {
 /// entry of any kind as the last one.
 async fn with_corrected_rooms(release: &str, who: &Rest, mut expected: Value) -> Value {
     if !["d61934f", "a36f68c"].contains(&release) {
-        return expected;
+        return without_blocked(who, expected).await;
     }
     let rooms = match expected.get_mut("items").and_then(Value::as_array_mut) {
         Some(items) => &mut items[..],
@@ -90,6 +90,42 @@ async fn with_corrected_rooms(release: &str, who: &Rest, mut expected: Value) ->
                 .iter()
                 .rfind(|entry| ThreadReply::is_room_message(&entry.kind, entry.target, entry.body.as_ref()));
             room["last"] = json!({ "seq": last.unwrap().seq });
+        }
+    }
+    without_blocked(who, expected).await
+}
+
+/// The releases counted the messages of blocked users, and showed them as a room's last one.
+async fn without_blocked(who: &Rest, mut expected: Value) -> Value {
+    let mut fewer = [0; 2];
+    let rooms = match expected.get_mut("items").and_then(Value::as_array_mut) {
+        Some(items) => &mut items[..],
+        None => std::slice::from_mut(&mut expected),
+    };
+    for room in rooms.iter_mut().filter(|room| room["durability"] == "durable") {
+        let (Some(unread), Some(read)) = (room["unread"].as_u64(), room["read_seq"].as_u64()) else {
+            continue;
+        };
+        let blocks = who.call(HttpMethod::GET, "/v1/me/blocks", None).await.unwrap().body;
+        let Some(blocked) = blocks["items"][0].get("id") else { continue };
+        let is_blocked = |entry: &&protocol::Entry| json!(entry.from) == *blocked;
+        let mut log = who.log(room["id"].as_str().unwrap().parse().unwrap()).await.unwrap();
+        let ends_blocked =
+            log.iter().find(|entry| room["last"]["seq"] == entry.seq).filter(is_blocked).is_some();
+        log.retain(|entry| {
+            entry.body.is_some()
+                && ThreadReply::is_room_message(&entry.kind, entry.target, entry.body.as_ref())
+        });
+        if ends_blocked {
+            room["last"] = json!({ "seq": log.iter().rfind(|entry| !is_blocked(entry)).unwrap().seq });
+        }
+        let hidden = log.iter().filter(is_blocked).filter(|entry| entry.seq > read).count() as u64;
+        room["unread"] = json!(unread - hidden);
+        fewer = [fewer[0] + hidden, fewer[1] + u64::from(hidden > 0 && hidden == unread)];
+    }
+    for (name, fewer) in ["unread", "unread_rooms"].into_iter().zip(fewer) {
+        if let Some(total) = expected["totals"][name].as_u64() {
+            expected["totals"][name] = json!(total - fewer);
         }
     }
     expected
