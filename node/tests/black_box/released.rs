@@ -95,7 +95,7 @@ async fn with_corrected_rooms(release: &str, who: &Rest, mut expected: Value) ->
     without_blocked(who, expected).await
 }
 
-/// The releases counted the messages of blocked users, and showed them as a room's last one.
+/// The releases counted the messages of blocked users, and showed them as the last one of a room or a thread.
 async fn without_blocked(who: &Rest, mut expected: Value) -> Value {
     let mut fewer = [0; 2];
     let rooms = match expected.get_mut("items").and_then(Value::as_array_mut) {
@@ -122,6 +122,24 @@ async fn without_blocked(who: &Rest, mut expected: Value) -> Value {
         let hidden = log.iter().filter(is_blocked).filter(|entry| entry.seq > read).count() as u64;
         room["unread"] = json!(unread - hidden);
         fewer = [fewer[0] + hidden, fewer[1] + u64::from(hidden > 0 && hidden == unread)];
+    }
+    for thread in rooms.iter_mut().filter(|thread| thread["root"].is_object() && thread["read_seq"].is_u64())
+    {
+        let blocks = who.call(HttpMethod::GET, "/v1/me/blocks", None).await.unwrap().body;
+        let Some(blocked) = blocks["items"][0].get("id") else { continue };
+        let mut log = who.log(thread["room"].as_str().unwrap().parse().unwrap()).await.unwrap();
+        let root_of = |entry: &protocol::Entry| {
+            Some(ThreadReply::of(&entry.kind, entry.target, entry.body.as_ref()?)?.root)
+        };
+        log.retain(|entry| root_of(entry).is_some_and(|root| thread["root"]["seq"] == root));
+        let (hidden, shown): (Vec<_>, Vec<_>) = log.iter().partition(|entry| json!(entry.from) == *blocked);
+        let unread = hidden.iter().filter(|entry| Some(entry.seq) > thread["read_seq"].as_u64()).count();
+        for (name, fewer) in [("replies", hidden.len()), ("unread", unread)] {
+            thread[name] = json!(thread[name].as_u64().unwrap() - fewer as u64);
+        }
+        if thread["last"]["from"] == *blocked {
+            thread["last"] = json!({ "seq": shown.last().unwrap().seq });
+        }
     }
     for (name, fewer) in ["unread", "unread_rooms"].into_iter().zip(fewer) {
         if let Some(total) = expected["totals"][name].as_u64() {
