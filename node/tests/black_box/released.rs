@@ -123,8 +123,7 @@ async fn without_blocked(who: &Rest, mut expected: Value) -> Value {
         room["unread"] = json!(unread - hidden);
         fewer = [fewer[0] + hidden, fewer[1] + u64::from(hidden > 0 && hidden == unread)];
     }
-    for thread in rooms.iter_mut().filter(|thread| thread["root"].is_object() && thread["read_seq"].is_u64())
-    {
+    for thread in rooms.iter_mut().filter(|thread| thread["room"].is_string() && thread["replies"].is_u64()) {
         let blocks = who.call(HttpMethod::GET, "/v1/me/blocks", None).await.unwrap().body;
         let Some(blocked) = blocks["items"][0].get("id") else { continue };
         let mut log = who.log(thread["room"].as_str().unwrap().parse().unwrap()).await.unwrap();
@@ -236,6 +235,14 @@ async fn assert_served_and_continued(release: &str) {
         let (who, path) = (&people[show[0].as_str().unwrap()], show[1].as_str().unwrap());
         let (status, expected) = corrected(release, &show[2], without_expired(path, show[3].clone(), now));
         let mut expected = with_corrected_rooms(release, who, expected).await;
+        if let Some((room, after)) =
+            path.strip_prefix("/v1/rooms/").and_then(|rest| rest.split_once("/unread?after="))
+            && expected["unread"].is_u64()
+        {
+            let read_seq: u64 = after.parse().unwrap();
+            let counted = json!({ "id": room, "durability": "durable", "read_seq": read_seq, "unread": expected["unread"] });
+            expected["unread"] = without_blocked(who, counted).await["unread"].take();
+        }
         // Earlier releases showed the administrators of a room the reports about themselves.
         if path.starts_with("/v1/rooms/") && path.ends_with("/reports") && status == 200 {
             expected["items"].as_array_mut().unwrap().retain(|report| report["author"]["name"] != show[0]);
