@@ -12,7 +12,7 @@
 //! let mut socket = Socket::connect(&server, Encoding::Json, "").await?;
 //! let token = Some(rest.session().access_token.clone());
 //! let identify = Identify { token, ..Identify::default() };
-//! socket.send(&ClientFrame::Identify(identify)).await?;
+//! socket.send(&ClientFrame::Identify(Box::new(identify))).await?;
 //! if let Received::Frame(frame) = socket.receive().await {
 //!     println!("{frame:?}"); // Welcome
 //! }

@@ -274,7 +274,7 @@ impl ClientState {
             }
         }
         let wants_previews = self.observer.as_ref().is_some_and(|observer| observer.wants_previews);
-        let frame = ClientFrame::Identify(Identify {
+        let frame = ClientFrame::Identify(Box::new(Identify {
             token: Some(token),
             client: Some(client.to_owned()),
             resume,
@@ -286,7 +286,7 @@ impl ClientState {
             streamed: self.wants_streamed,
             view: self.view.clone().map(Box::new),
             ..Identify::default()
-        });
+        }));
         self.observe(Observed::Sent(&frame));
         frame
     }
@@ -380,7 +380,7 @@ impl ClientState {
             kind: pending.kind.clone(),
             target: pending.target,
             body: pending.wire_body().clone(),
-            traceparent: pending.traceparent.clone(),
+            traceparent: pending.traceparent.clone().map(Box::new),
             seen: pending.seen.or(nothing_seen),
             is_keyed: false,
         };

@@ -16,7 +16,7 @@ pub type RequestId = u64;
 pub enum ClientFrame {
     /// Authenticates the client and resumes its rooms; the first frame. Answered with `welcome`.
     #[serde(deserialize_with = "input::object")]
-    Identify(Identify),
+    Identify(Box<Identify>),
     /// Receive all entries of a room. Answered with `opened`, then its entries.
     #[serde(deserialize_with = "input::object")]
     Open(Open),
@@ -200,8 +200,8 @@ pub struct Send {
     pub target: Option<Seq>,
     /// The content.
     pub body: Body,
-    /// W3C trace context of the client's own span, if the message belongs to a trace.
-    pub traceparent: Option<String>,
+    /// W3C trace context of the client's own span, if the message belongs to a trace. It is boxed to keep [`ClientFrame`] small.
+    pub traceparent: Option<Box<String>>,
     /// The last entry of the room that the author had been shown. The message moves their read mark only if no other user's message
     /// follows that entry.
     pub seen: Option<Seq>,
@@ -232,7 +232,7 @@ impl Serialize for Send {
             target: *target,
             body: Cow::Borrowed(body),
             seen: *seen,
-            traceparent: traceparent.as_deref().map(Cow::Borrowed),
+            traceparent: traceparent.as_deref().map(Cow::from),
         };
         fields.serialize(serializer)
     }
@@ -271,7 +271,7 @@ impl TryFrom<SendFields<'_>> for Send {
             (None, ..) => return Err("`writer` and `n` belong together"),
         };
         let (kind, body, traceparent) =
-            (kind.into_owned(), body.into_owned(), traceparent.map(Cow::into_owned));
+            (kind.into_owned(), body.into_owned(), traceparent.map(|text| Box::new(text.into_owned())));
         Ok(Self { room, writer, n, kind, target, body, traceparent, seen, is_keyed: key.is_some() })
     }
 }

@@ -408,7 +408,7 @@ mod tests {
     #[test]
     fn frames_stay_small() {
         let sizes = [size_of::<ClientFrame>(), size_of::<ServerFrame>()];
-        assert!(sizes[0] <= 144 && sizes[1] <= 176, "{sizes:?}");
+        assert!(sizes[0] <= 128 && sizes[1] <= 176, "{sizes:?}");
     }
 
     #[test]

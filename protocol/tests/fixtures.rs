@@ -99,7 +99,7 @@ fn a_flag_of_an_identify_is_a_boolean_or_null() {
         let expected = Identify { latest: value == true, ..Identify::default() };
         assert_eq!(
             Encoding::Json.decode_client(frame.to_string().as_bytes()).ok(),
-            (value.is_boolean() || value.is_null()).then_some(ClientFrame::Identify(expected))
+            (value.is_boolean() || value.is_null()).then_some(ClientFrame::Identify(Box::new(expected)))
         );
     }
 }

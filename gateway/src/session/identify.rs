@@ -86,7 +86,7 @@ impl UnidentifiedSocket {
         let mut controls = 0;
         loop {
             match self.socket.next().await {
-                SocketEvent::Frame(Ok(ClientFrame::Identify(request))) => return Ok(request),
+                SocketEvent::Frame(Ok(ClientFrame::Identify(request))) => return Ok(*request),
                 SocketEvent::Frame(_) => return Err(SocketEnd::Close(CloseCode::ProtocolError)),
                 SocketEvent::Control | SocketEvent::Pong(_) if controls < EARLY_CONTROLS => controls += 1,
                 SocketEvent::Control | SocketEvent::Pong(_) => {

@@ -63,7 +63,8 @@ impl SessionContext {
         let seen =
             Seen::of(user, seen, if is_in_view { Seen::Marked } else { self.state.seen_by_default(room) });
         let mut entry = NewEntry { user, writer, n, kind, target, body, seen, trace };
-        let span = self.gateway.send_tracer.sends(room, &mut entry, traceparent.as_deref());
+        let span =
+            self.gateway.send_tracer.sends(room, &mut entry, traceparent.as_deref().map(String::as_str));
         (entry, span)
     }
 

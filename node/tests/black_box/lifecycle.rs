@@ -226,7 +226,7 @@ async fn a_server_speaks_tls_with_the_certificate_it_is_given() {
     let mut socket = Socket::connect(&address, Encoding::Json, "").await.unwrap();
     let token = Some(alice.session().access_token.clone());
     let identify = Identify { token, ..Identify::default() };
-    socket.send(&ClientFrame::Identify(identify)).await.unwrap();
+    socket.send(&ClientFrame::Identify(Box::new(identify))).await.unwrap();
     assert!(matches!(frame(&mut socket).await, ServerFrame::Welcome(_)));
     let plain = Address::at(&server.url().replace("https://", "http://")).unwrap();
     let answer = within("the end", Rest::new(plain).sign_in("alice", PASSWORD)).await;

@@ -23,7 +23,7 @@ use crate::{
 pub(crate) async fn identify(server: &Server, token: &str) -> (Socket, ServerFrame) {
     let mut socket = Socket::connect(&server.address(), Encoding::Json, "").await.unwrap();
     let identify = Identify { token: Some(token.to_owned()), ..Identify::default() };
-    socket.send(&ClientFrame::Identify(identify)).await.unwrap();
+    socket.send(&ClientFrame::Identify(Box::new(identify))).await.unwrap();
     let first = frame(&mut socket).await;
     (socket, first)
 }

@@ -39,7 +39,7 @@ pub(crate) async fn socket(
     let mut socket = Socket::connect(rest.server(), encoding, "").await.unwrap();
     let token = Some(rest.session().access_token.clone());
     let identify = Identify { token, resume, ..Identify::default() };
-    socket.send(&ClientFrame::Identify(identify)).await.unwrap();
+    socket.send(&ClientFrame::Identify(Box::new(identify))).await.unwrap();
     match frame(&mut socket).await {
         ServerFrame::Welcome(welcome) => (socket, welcome),
         other => panic!("no welcome but {other:?}"),

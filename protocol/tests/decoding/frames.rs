@@ -107,7 +107,7 @@ fn identify() -> impl Strategy<Value = ClientFrame> {
     )
         .prop_map(
             |(id, token, ticket, client, resume, [changes, latest, totals, previews, streamed])| {
-                ClientFrame::Identify(client::Identify {
+                ClientFrame::Identify(Box::new(client::Identify {
                     id,
                     token,
                     ticket,
@@ -119,7 +119,7 @@ fn identify() -> impl Strategy<Value = ClientFrame> {
                     totals,
                     previews,
                     streamed,
-                })
+                }))
             },
         )
 }
@@ -134,7 +134,7 @@ fn send() -> impl Strategy<Value = ClientFrame> {
                 kind,
                 target,
                 body,
-                traceparent,
+                traceparent: traceparent.map(Box::new),
                 seen: None,
                 is_keyed: false,
             })

@@ -181,7 +181,7 @@ mod frames {
         let offline = ClientFrame::Status(Status { status: PresenceStatus::Offline });
         assert_eq!(error_codes(&client_sends(&mut state, offline)), [(None, ErrorCode::Invalid)]);
         let again = protocol::client::Identify { id: Some(1), ..Default::default() };
-        let again = client_sends(&mut state, ClientFrame::Identify(again));
+        let again = client_sends(&mut state, ClientFrame::Identify(Box::new(again)));
         assert_eq!(error_codes(&again), [(Some(1), ErrorCode::Conflict)]);
     }
 

@@ -104,7 +104,7 @@ async fn a_client_can_choose_message_pack() {
     let request = server.request(&[("sec-websocket-protocol", "rookery.v1.msgpack")]);
     let mut client = server.connect_with(request).await.unwrap();
     let identify = client::Identify { id: Some(1), token: Some("1".into()), ..Default::default() };
-    let bytes = Encoding::MessagePack.encode_client(&protocol::ClientFrame::Identify(identify));
+    let bytes = Encoding::MessagePack.encode_client(&protocol::ClientFrame::Identify(Box::new(identify)));
     client.send(Message::binary(bytes)).await;
     let Message::Binary(bytes) = client.socket.next().await.unwrap().unwrap() else { panic!("not binary") };
     let frame = Encoding::MessagePack.decode_server(&bytes).unwrap();

@@ -95,7 +95,7 @@ async fn over_one_socket(
     let ping = masked(encoding, &encoding.encode_client(&ClientFrame::Ping(Ping { id: None })));
     let token = Some(rest.session().access_token.clone());
     let identify = Identify { token, ..Identify::default() };
-    let identify = encoding.encode_client(&ClientFrame::Identify(identify));
+    let identify = encoding.encode_client(&ClientFrame::Identify(Box::new(identify)));
     socket.write_all(&masked(encoding, &identify)).await?;
     let mut pace = interval(FRAME_PACE);
     pace.set_missed_tick_behavior(MissedTickBehavior::Delay);

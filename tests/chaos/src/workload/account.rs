@@ -132,7 +132,9 @@ impl Account {
         let rest = self.rest();
         let mut socket = Socket::connect(rest.server(), Encoding::Json, "").await?;
         let (token, view) = (Some(rest.session().access_token.clone()), Some(Box::new(view)));
-        socket.send(&ClientFrame::Identify(Identify { token, view, ..Identify::default() })).await?;
+        socket
+            .send(&ClientFrame::Identify(Box::new(Identify { token, view, ..Identify::default() })))
+            .await?;
         loop {
             match socket.receive().await {
                 Received::Frame(frame) if matches!(&*frame, ServerFrame::Welcome(welcome) if welcome.view) => {

@@ -156,7 +156,7 @@ async fn page(socket: &mut FrameSocket, room: RoomId, from: Option<HistoryFrom>)
 async fn connect(server: &Server, token: &str) -> Result<FrameSocket> {
     let (mut socket, token) = (FrameSocket::connect(server, ROOKERY_PATH).await?, Some(token.to_owned()));
     let identify = Identify { token, ..Identify::default() };
-    socket.send(&encode(&ClientFrame::Identify(identify)));
+    socket.send(&encode(&ClientFrame::Identify(Box::new(identify))));
     Ok(socket)
 }
 

@@ -137,7 +137,7 @@ impl UserSession {
         }
         let (id, client) = (Some(self.next_id()), Some(NAME.to_owned()));
         let identify = Identify { id, token: Some(token), client, resume, ..Identify::default() };
-        self.requests.push(ClientFrame::Identify(identify));
+        self.requests.push(ClientFrame::Identify(Box::new(identify)));
         let fresh = self.rooms.iter().filter(|joined| joined.stream.position().is_none());
         for room in fresh.map(|joined| joined.stream.room).collect::<Vec<_>>() {
             self.open(room);
