@@ -442,8 +442,13 @@ impl RoomActor {
             RoomOutput::LoadWriter(writer) => self.load_writer(myself, writer),
             RoomOutput::LoadTarget { writer, target } => self.load_target(myself, writer, target),
             RoomOutput::LoadBlock { writer, person, owner } => self.load_block(myself, writer, person, owner),
-            RoomOutput::LoadReadMark { writer, user, thread } => {
-                self.load_read_mark(myself, writer, user, thread)
+            RoomOutput::LoadReadMark { writer, user, thread, mentions_upto } => {
+                // Later mentions may not be stored yet. While an append is in flight, the room can't tell which.
+                let derived_upto = match &actor.phase {
+                    Phase::Serving { ownership: Some(ownership), .. } => ownership.marks_upto(),
+                    _ => 0,
+                };
+                self.load_read_mark(myself, writer, user, thread, mentions_upto.min(derived_upto))
             }
             RoomOutput::CallHook(entry) => self.call_hook(myself, actor, entry),
             RoomOutput::Deliver(delivery) => self.deliver(actor, delivery),

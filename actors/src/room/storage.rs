@@ -27,6 +27,7 @@ use super::{
     Phase, RoomActor, RoomActorState, RoomMessage, spans,
     state::io::{ErasedPart, RoomInput, TargetEntry},
 };
+use crate::messages::ReadPosition;
 
 /// Buckets that one step of a retention run handles. A stopping server may have to wait for one step.
 const BUCKETS_AT_ONCE: u64 = 8;
@@ -152,12 +153,13 @@ impl RoomActor {
         writer: WriterId,
         user: UserId,
         thread: Option<Seq>,
+        mentions_upto: Seq,
     ) {
         let (store, room, myself) = (Arc::clone(&self.context.environment.store), self.id, myself.clone());
         tokio::spawn(async move {
             let mark = match thread {
                 Some(root) => store.thread_of(user, room, root).await.map(|thread| thread.read),
-                None => store.read_marks(user, &[room]).await.map(|mut marks| marks.pop().unwrap_or(0)),
+                None => seen_upto(&*store, user, room, mentions_upto).await,
             };
             myself.cast(RoomMessage::ReadMarkLoaded { writer, mark })
         });
@@ -248,6 +250,23 @@ async fn erase_part(
     store::rules::read_marks::unread::erased::record(store, id, Some(user), after, upto).await?;
     let rows = erasure::run(store, id, epoch, user, after, upto).await?;
     Ok(ErasedPart { rows, names: names.map(Box::new) })
+}
+
+/// The user's read mark, or `mentions_upto` if that is later and no unread message mentions the user.
+async fn seen_upto(
+    store: &dyn Store,
+    user: UserId,
+    room: RoomId,
+    mentions_upto: Seq,
+) -> Result<Seq, StoreError> {
+    let mark = store.read_marks(user, &[room]).await?.pop().unwrap_or(0);
+    if mark >= mentions_upto {
+        return Ok(mark);
+    }
+    let marks = [(room, mark)];
+    let (mut logs, mentions) = tokio::try_join!(store.log_counts(&marks), store.mentions_in(user, room))?;
+    let unread = ReadPosition::counted(mark, &logs.pop().unwrap_or_default(), mentions.into_iter());
+    Ok(if unread.mentions == 0 { mentions_upto } else { mark })
 }
 
 /// Reads what has to be known of an entry to edit or delete it.

@@ -38,7 +38,7 @@ fn identify(state: &mut ClientState) -> Identify {
     let ClientFrame::Identify(identify) = state.identify("a token".to_owned(), "test") else {
         panic!("no identify")
     };
-    identify
+    *identify
 }
 
 fn connect(state: &mut ClientState) {

@@ -1,14 +1,15 @@
 //! Views on one server.
 
-use std::time::Duration;
-
-use protocol::{ErrorCode, ServerFrame};
+use client::net::{Message, Socket};
+use protocol::{Encoding, ErrorCode, ServerFrame};
 use serde_json::{Value, json};
 
 use crate::support::{
-    Server,
+    HIGH_LIMITS, POLL, Server,
     busy_user::REST_LIMITS,
-    view::{Team, Viewer, call, post, random, say, scenarios},
+    end, on,
+    programs::create_bot,
+    view::{Team, Viewer, call, mention, post, random, say, scenarios},
     within,
 };
 
@@ -79,6 +80,40 @@ async fn a_view_stays_equal_to_a_snapshot() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_message_by_rest_reads_a_long_backlog_unless_that_has_a_mention() {
+    let mut server = Server::start(&[REST_LIMITS, HIGH_LIMITS].concat());
+    let Team { ada, bob, eve, room, .. } = Team::create([&server; 3], "").await;
+    mention(&bob, room, &eve).await;
+    for _ in 0..120 {
+        say(&bob, room, "Talk").await;
+    }
+    let (reading, _) = (say(&ada, room, "Read").await, say(&eve, room, "Not read").await);
+    // The decision is stored with each message.
+    server.kill();
+    tokio::task::block_in_place(|| server.run());
+    let shown =
+        async |person| call(&on(&server, person), &format!("GET /v1/rooms/{room}"), Value::Null).await;
+    assert_eq!(shown(&ada).await["read_seq"], reading);
+    let kept = shown(&eve).await;
+    assert_eq!([&kept["unread"], &kept["mentions"]], [122, 1]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_bot_has_no_view() {
+    let (server, Team { ada, .. }) = start().await;
+    let mut socket = Socket::connect(&server.address(), Encoding::Json, "").await.unwrap();
+    let identify =
+        json!({ "type": "identify", "token": create_bot(&ada, "helper").await.0, "view": { "rooms": 1 } });
+    socket.send_raw(Message::text(identify.to_string())).await.unwrap();
+    let (code, frames) = end(&mut socket).await;
+    assert!(
+        matches!(&frames[..], [ServerFrame::Error(error), ..] if error.code == ErrorCode::Forbidden),
+        "{frames:?}"
+    );
+    assert_eq!(code, Some(4200));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_list_that_was_cut_off_is_refilled() {
     let (_server, Team { ada, bob, room, .. }) = start().await;
     for _ in 0..2 {
@@ -99,7 +134,7 @@ async fn a_list_that_was_cut_off_is_refilled() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_lost_messages_of_an_ephemeral_room_stop_counting_when_it_is_opened() {
-    let server = Server::start(&[("ROOMS__IDLE_S", "1")]);
+    let server = Server::start(&[("ROOMS__IDLE_S", "1"), ("ADMIN__LISTEN", "127.0.0.1:0")]);
     let Team { ada, bob, .. } = Team::create([&server; 3], "").await;
     let new = json!({ "name": "Stage", "visibility": "public", "durability": "ephemeral" });
     let room = serde_json::from_value(call(&bob, "POST /v1/rooms", new).await["id"].take()).unwrap();
@@ -111,8 +146,8 @@ async fn the_lost_messages_of_an_ephemeral_room_stop_counting_when_it_is_opened(
     viewer.shows(key, json!({ "head": seq, "last": { "seq": seq } })).await;
     drop(listener);
     within("the room's end", async {
-        while !call(&ada, &format!("GET /v1/rooms/{room}"), Value::Null).await["last"].is_null() {
-            tokio::time::sleep(Duration::from_secs(3)).await;
+        while server.metric("rookery_rooms_active").await > 0 {
+            tokio::time::sleep(POLL).await;
         }
     })
     .await;

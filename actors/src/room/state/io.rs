@@ -190,8 +190,9 @@ pub(crate) enum RoomOutput {
     LoadTarget { writer: WriterId, target: Seq },
     /// Look up whether `person` has blocked `owner`.
     LoadBlock { writer: WriterId, person: UserId, owner: UserId },
-    /// Look up the user's read mark in the room, or in a thread.
-    LoadReadMark { writer: WriterId, user: UserId, thread: Option<Seq> },
+    /// Look up the user's read mark in the room, or in a thread. If the mark is before `mentions_upto`, also look up whether an unread
+    /// message mentions the user: only that matters, and the room no longer has those entries in memory.
+    LoadReadMark { writer: WriterId, user: UserId, thread: Option<Seq>, mentions_upto: Seq },
     /// Ask the message hook of the room's backend; answered by `HookAnswered`.
     CallHook(NewEntry),
     /// Pass a committed group to everybody who receives the room, with the answers.

@@ -32,8 +32,12 @@ impl RoomState {
             return None;
         }
         *read_mark = Some(0);
-        let question =
-            RoomOutput::LoadReadMark { writer: entry.writer, user: entry.user, thread: only_thread(entry) };
+        let is_by_mentions =
+            entry.seen == Seen::AllButMentions && root_of(&entry.kind, entry.target, &entry.body).is_none();
+        let forgotten = self.recent_entries.first().map_or(self.last_seq, |first| first - 1);
+        let (writer, user, mentions_upto) =
+            (entry.writer, entry.user, if is_by_mentions { forgotten } else { 0 });
+        let question = RoomOutput::LoadReadMark { writer, user, thread: only_thread(entry), mentions_upto };
         self.has_unseen(entry, 0).then_some(question)
     }
 
