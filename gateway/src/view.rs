@@ -1,6 +1,6 @@
 //! Keeps the [view](protocol::view) of one connection current.
 //!
-//! A view is a client inside the server. It gets the same frames from the actors as any session, reads what they hint at, and sends
+//! A view is a client inside the server. It gets the same frames from the actors as any session, reads the state that they announce, and sends
 //! finished items in their place. A new message costs it no read. It keeps no copy of the items, only the positions that tell which
 //! of them an entry changes.
 //!

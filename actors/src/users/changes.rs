@@ -65,7 +65,8 @@ impl Users {
         self.show(user, &ServerFrame::Draft(draft.clone()), FrameClass::Answer);
     }
 
-    /// Pushes a frame to the user's sessions on this node. A connection without space for an answer ends, so its client reloads.
+    /// Pushes a frame to the user's sessions on this node. With [`FrameClass::Answer`], a full outbox closes the connection
+    /// instead of dropping the frame, and the client reloads its state.
     pub(super) fn show(&self, user: UserId, frame: &ServerFrame, class: FrameClass) {
         for socket in self.remote.sessions.of(user) {
             let outbox = &socket.session.outbox;

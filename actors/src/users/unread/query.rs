@@ -47,7 +47,7 @@ const RETRY_PAUSE: Duration = Duration::from_secs(1);
 /// How long the results of one query wait for each other, so that a session gets them in one frame.
 const TOGETHER: Duration = Duration::from_millis(500);
 /// Rooms of one query whose excluded messages are read at the same time.
-const SCREENED_AT_ONCE: usize = 8;
+const EXCLUSION_LOOKUPS_AT_ONCE: usize = 8;
 /// Users in one request for entries: some 85 KB.
 const MAX_USERS: usize = 5_000;
 
@@ -70,12 +70,12 @@ pub(super) enum Query {
     /// The new entries of rooms, for members who don't have them open.
     Latest(Vec<LatestRequest>),
     /// The messages that don't count for a member.
-    Excluded(Vec<Screening>),
+    Excluded(Vec<ExclusionLookup>),
 }
 
 /// A request for the messages that a member's exclusions take out of a count.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Screening {
+pub(super) struct ExclusionLookup {
     pub(super) user: UserId,
     pub(super) exclusions: Arc<Exclusions>,
     pub(super) part: UnreadPart,
@@ -88,7 +88,7 @@ pub(super) enum Answer {
     User { user: UserId, number: u64, loaded: Option<LoadedUser> },
     Rooms(Vec<(Lookup, Option<Counted>)>),
     Latest(Vec<(LatestRequest, Option<NewEntries>)>),
-    Excluded(Vec<(Screening, Option<DeletedMessages>)>),
+    Excluded(Vec<(ExclusionLookup, Option<DeletedMessages>)>),
 }
 
 /// What is read of a user. Each includes the earlier ones, and costs more reads.
@@ -185,9 +185,12 @@ impl Sources {
             }
             Query::Excluded(requests) => {
                 let found = stream::iter(Vec::from_iter(
-                    requests.into_iter().map(|request| self.screen(request).boxed()),
+                    requests.into_iter().map(|request| self.find_excluded(request).boxed()),
                 ));
-                in_parts(found.buffer_unordered(SCREENED_AT_ONCE), |part| tell(Answer::Excluded(part))).await;
+                in_parts(found.buffer_unordered(EXCLUSION_LOOKUPS_AT_ONCE), |part| {
+                    tell(Answer::Excluded(part))
+                })
+                .await;
             }
         }
     }
@@ -294,7 +297,7 @@ impl Sources {
         }
     }
 
-    async fn screen(&self, request: Screening) -> (Screening, Option<DeletedMessages>) {
+    async fn find_excluded(&self, request: ExclusionLookup) -> (ExclusionLookup, Option<DeletedMessages>) {
         let excluded =
             self.authorship.excluded(&*self.owners.store, &request.exclusions, &request.part).await;
         if let Err(error) = &excluded {

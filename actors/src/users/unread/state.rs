@@ -41,7 +41,7 @@ use store::{
 };
 
 use self::{
-    exclusions::{Correction, Screens},
+    exclusions::{Correction, ExclusionLookups},
     invitations::Invitations,
     loading::Load,
     owed::Owed,
@@ -97,7 +97,7 @@ pub(super) struct UnreadState {
     owed: HashMap<(UserId, SessionId), Owed>,
     invitations: Invitations,
     repairs: Repairs,
-    screens: Screens,
+    excluded: ExclusionLookups,
     /// Rooms of which all sessions have to be told.
     news: HashSet<RoomId>,
     /// Rooms with new entries, for which previews may wait.
@@ -179,8 +179,8 @@ impl UnreadState {
         if !self.lookups.is_empty() {
             out.push(Output::Query(Query::Rooms(std::mem::take(&mut self.lookups))));
         }
-        if !self.screens.requests.is_empty() {
-            out.push(Output::Query(Query::Excluded(std::mem::take(&mut self.screens.requests))));
+        if !self.excluded.requests.is_empty() {
+            out.push(Output::Query(Query::Excluded(std::mem::take(&mut self.excluded.requests))));
         }
         self.begin_repairs(out);
     }
@@ -492,7 +492,7 @@ impl UnreadState {
 
     fn unwatch(&mut self, user: UserId, room: RoomId) {
         self.mentions.remove(&(user, room));
-        self.screens.forget(user, room);
+        self.excluded.forget(user, room);
         self.asked.remove(&(user, room));
         self.unchecked_joins.remove(&(user, room));
         self.stop_awaiting(user, room);

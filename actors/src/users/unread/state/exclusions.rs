@@ -1,5 +1,5 @@
 //! Takes the messages of blocked users, and those that are ticked off, out of the counts. Only the log knows which they are, so such a
-//! member's room is *screened* up to its head before it is counted. Other members cost nothing here.
+//! member's room is searched for them up to its head before it is counted. Other members cost nothing here.
 
 use std::{
     collections::{BTreeSet, HashMap, HashSet},
@@ -19,21 +19,21 @@ use super::{Membership, Output, UnreadSession, UnreadState};
 use crate::{
     room_counts::RoomCounts,
     session::{FrameClass, Notice, OwnChange},
-    users::unread::query::{Scope, Screening},
+    users::unread::query::{ExclusionLookup, Scope},
 };
 
 /// What is known and asked of the excluded messages of members.
 #[derive(Default)]
-pub(super) struct Screens {
-    known: HashMap<(UserId, RoomId), Screened>,
+pub(super) struct ExclusionLookups {
+    known: HashMap<(UserId, RoomId), FoundExclusions>,
     asked: HashSet<(UserId, RoomId)>,
     /// Those that have yet to begin.
-    pub(super) requests: Vec<Screening>,
-    /// Members whose rooms have grown while they were screened.
+    pub(super) requests: Vec<ExclusionLookup>,
+    /// Members whose rooms have grown during their lookups.
     behind: HashSet<(UserId, RoomId)>,
 }
 
-struct Screened {
+struct FoundExclusions {
     head: RoomCounts,
     excluded: DeletedMessages,
     /// The round of news in which it was found. During that round, it is counted up to `head` even if the room has grown: a busy room
@@ -41,7 +41,7 @@ struct Screened {
     round: u64,
 }
 
-impl Screens {
+impl ExclusionLookups {
     pub(super) fn forget(&mut self, user: UserId, room: RoomId) {
         self.known.remove(&(user, room));
     }
@@ -73,48 +73,50 @@ impl UnreadState {
         let Some(exclusions) = self.exclusions(user).filter(|it| it.apply_after(room, mark.seq)) else {
             return Correction::None;
         };
-        let Some(screened) = self.screens.known.get(&(user, room)) else { return Correction::Unknown };
+        let Some(found) = self.excluded.known.get(&(user, room)) else { return Correction::Unknown };
         let has_all =
-            exclusions.blocked().is_empty() && exclusions.done_after(room, screened.head.seq).is_empty();
-        if has_all || screened.head.seq >= head.seq {
-            Correction::Known(head, &screened.excluded)
-        } else if screened.round == self.round && screened.head.seq > mark.seq {
-            Correction::Known(screened.head, &screened.excluded)
+            exclusions.blocked().is_empty() && exclusions.done_after(room, found.head.seq).is_empty();
+        if has_all || found.head.seq >= head.seq {
+            Correction::Known(head, &found.excluded)
+        } else if found.round == self.round && found.head.seq > mark.seq {
+            Correction::Known(found.head, &found.excluded)
         } else {
             Correction::Unknown
         }
     }
 
     /// Asks for a member's excluded messages, unless that is under way.
-    pub(super) fn screen(&mut self, user: UserId, Membership { room, mark }: Membership) {
+    pub(super) fn ask_for_excluded(&mut self, user: UserId, Membership { room, mark }: Membership) {
         let (Some(exclusions), Some(watched)) = (self.exclusions(user).cloned(), self.rooms.get(&room))
         else {
             return;
         };
-        if self.screens.asked.insert((user, room)) {
+        if self.excluded.asked.insert((user, room)) {
             let mentions =
                 self.mentions.get(&(user, room)).into_iter().flat_map(|all| all.keys().copied()).collect();
             let part = UnreadPart { room, mark: mark.seq, head: watched.head.seq, mentions };
-            self.screens.requests.push(Screening { user, exclusions, part, head: watched.head });
+            self.excluded.requests.push(ExclusionLookup { user, exclusions, part, head: watched.head });
         }
     }
 
     /// Takes the answers, and sends what has waited for them.
     pub(super) fn excluded_found(
         &mut self,
-        answers: Vec<(Screening, Option<DeletedMessages>)>,
+        answers: Vec<(ExclusionLookup, Option<DeletedMessages>)>,
         out: &mut Vec<Output>,
     ) {
         let mut users = BTreeSet::new();
-        for (Screening { user, exclusions, part: UnreadPart { room, .. }, head }, excluded) in answers {
-            self.screens.asked.remove(&(user, room));
+        for (ExclusionLookup { user, exclusions, part: UnreadPart { room, .. }, head }, excluded) in answers {
+            self.excluded.asked.remove(&(user, room));
             users.insert(user);
             let is_wanted =
                 self.exclusions(user) == Some(&exclusions) && self.membership(user, room).is_some();
             if let Some(excluded) = excluded.filter(|_| is_wanted) {
-                self.screens.known.insert((user, room), Screened { head, excluded, round: self.round });
+                self.excluded
+                    .known
+                    .insert((user, room), FoundExclusions { head, excluded, round: self.round });
                 if self.rooms.get(&room).is_some_and(|watched| watched.head.seq > head.seq) {
-                    self.screens.behind.insert((user, room));
+                    self.excluded.behind.insert((user, room));
                 }
             }
         }
@@ -125,8 +127,8 @@ impl UnreadState {
     }
 
     /// Has the counts sent again that ended before their rooms' heads. To be called at the beginning of a round.
-    pub(super) fn catch_up_screens(&mut self) {
-        for (user, room) in std::mem::take(&mut self.screens.behind) {
+    pub(super) fn catch_up_exclusions(&mut self) {
+        for (user, room) in std::mem::take(&mut self.excluded.behind) {
             self.owe_head(user, room);
             self.totals.user_changed(user);
         }
@@ -157,7 +159,7 @@ impl UnreadState {
         }
         for Membership { room, mark } in Vec::from_iter(self.memberships(user)) {
             if has_new_blocks || old.done_after(room, mark.seq) != new.done_after(room, mark.seq) {
-                self.screens.forget(user, room);
+                self.excluded.forget(user, room);
                 if self.rooms.get(&room).is_some_and(|watched| watched.head.seq > mark.seq) {
                     self.owe_head(user, room);
                 }

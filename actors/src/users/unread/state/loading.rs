@@ -76,7 +76,7 @@ impl UnreadState {
     /// `None` if a load is under way, or the user has left.
     pub(super) fn begin_load(&mut self, user: UserId, scope: Scope) -> Option<Query> {
         let connected = self.users.get_mut(&user).filter(|connected| connected.load.is_none())?;
-        let scope = if connected.has_waiting_session() { scope.max(Scope::Mentions) } else { scope };
+        let scope = if connected.has_waiting_session() { Scope::Mentions } else { scope };
         self.events += 1;
         let number = self.events;
         connected.load =

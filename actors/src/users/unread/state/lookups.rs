@@ -23,7 +23,7 @@ impl UnreadState {
         match self.count(user, membership) {
             Ok(head) => return Some(head),
             Err(Missing::Summary) => self.ask(user, room),
-            Err(Missing::Excluded) => self.screen(user, membership),
+            Err(Missing::Excluded) => self.ask_for_excluded(user, membership),
         }
         None
     }

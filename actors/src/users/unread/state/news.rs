@@ -85,7 +85,7 @@ impl UnreadState {
     /// Sends what has changed since the last time.
     pub(crate) fn send_news(&mut self, out: &mut Vec<Output>) {
         self.round += 1;
-        self.catch_up_screens();
+        self.catch_up_exclusions();
         let due = self.take_due_rooms();
         self.send_with_entries(due, out);
     }

@@ -186,7 +186,13 @@ pub(super) async fn live(world: &mut World) -> Vec<Answer> {
     for (viewer, socket) in &mut sockets {
         let profile = format!("profile {}", json!(world.id(*viewer)));
         // Who has blocked somebody is not told which reply is new, because it may be theirs.
-        let is_told = |head: Option<&Value>| is_at(head, reply) || *viewer == Person::Bob && head.is_some();
+        let is_told = |head: Option<&Value>| {
+            if *viewer == Person::Bob {
+                head.is_some_and(|head| head["head"].is_null())
+            } else {
+                is_at(head, reply)
+            }
+        };
         socket.until(|learned| learned.contains_key(&profile) && is_told(learned.get(&thread))).await;
     }
     let last = world.post(Person::Ann, lobby, "message", None, json!({ "text": "The end" })).await;
