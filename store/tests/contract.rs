@@ -250,6 +250,7 @@ macro_rules! suite {
                 replies_in_threads_are_found_and_not_counted_in_the_room,
                 only_a_new_mention_makes_somebody_follow_a_thread_again,
                 mentions_in_other_rooms_hide_none,
+                own_messages_hide_no_mention,
                 all_followers_and_the_newest_mentions_are_read,
             }
             files {

@@ -181,9 +181,9 @@ impl Marks for MemoryStore {
         Ok(mentions.map(|((_, room, _), mention)| (*room, *mention)).collect())
     }
 
-    async fn mentions_in(&self, user: UserId, room: RoomId) -> Result<Vec<Mention>, StoreError> {
+    async fn mentions_upto(&self, user: UserId, room: RoomId, upto: Seq) -> Result<Vec<Mention>, StoreError> {
         let state = self.state();
-        let mentions = state.mentions.range((user, room, 0)..=(user, room, Seq::MAX));
+        let mentions = state.mentions.range((user, room, 0)..=(user, room, upto));
         let older = mentions.clone().count().saturating_sub(MAX_MENTIONS);
         Ok(mentions.skip(older).map(|(_, mention)| *mention).collect())
     }

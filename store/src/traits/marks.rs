@@ -8,11 +8,16 @@ use protocol::{Millis, RoomId, Seq, UserId};
 pub use crate::records::rows::AuthorMark;
 use crate::{
     Store, StoreError,
-    traits::{log::LogCounts, members::Mention},
+    traits::{
+        log::LogCounts,
+        members::{Concern, Mention},
+    },
 };
 
-/// Most mentions that are read of one user.
+/// Most [`Mention`]s that one query reads, and most mentions by name that are counted in a room.
 pub const MAX_MENTIONS: usize = 1_000;
+/// Most queries for one user's [`Mention`]s in one room. Only the user's own messages need more than one.
+const MAX_MENTION_PAGES: usize = 32;
 
 /// A last-seen time that is this far ahead of a new one comes from a wrong clock, in milliseconds.
 pub(crate) const WRONG_CLOCK: Millis = 24 * 60 * 60 * 1_000;
@@ -49,8 +54,31 @@ pub trait Marks: Send + Sync {
     /// missing. A mention is stored soon after its message. Rooms of strangers are among them: see [`mentions_in_rooms`].
     async fn mentions(&self, user: UserId) -> Result<Vec<(RoomId, Mention)>, StoreError>;
 
-    /// As [`Self::mentions`], for one room. They are the newest, so read mentions never take the place of unread ones.
-    async fn mentions_in(&self, user: UserId, room: RoomId) -> Result<Vec<Mention>, StoreError>;
+    /// As [`Self::mentions`], for one room: the newest up to an entry.
+    async fn mentions_upto(&self, user: UserId, room: RoomId, upto: Seq) -> Result<Vec<Mention>, StoreError>;
+
+    /// A user's newest [`Mention`]s in a room, in order, back to the [`MAX_MENTIONS`]th mention by name. So neither read mentions nor
+    /// the user's own messages take the place of unread mentions.
+    async fn mentions_in(&self, user: UserId, room: RoomId) -> Result<Vec<Mention>, StoreError> {
+        let (mut found, mut by_name, mut upto) = (Vec::new(), 0, Seq::MAX >> 1);
+        for _ in 0..MAX_MENTION_PAGES {
+            let page = self.mentions_upto(user, room, upto).await?;
+            let is_last = page.len() < MAX_MENTIONS;
+            for mention in page.into_iter().rev() {
+                if by_name == MAX_MENTIONS {
+                    break;
+                }
+                by_name += usize::from(mention.concern == Concern::Mentioned);
+                upto = mention.seq.saturating_sub(1);
+                found.push(mention);
+            }
+            if is_last || by_name == MAX_MENTIONS {
+                break;
+            }
+        }
+        found.reverse();
+        Ok(found)
+    }
 
     /// Removes a user's mentions in a room up to this entry.
     async fn delete_mentions(&self, user: UserId, room: RoomId, upto: Seq) -> Result<(), StoreError>;
@@ -69,7 +97,7 @@ pub trait Marks: Send + Sync {
     async fn last_seen(&self, users: &[UserId]) -> Result<Vec<Option<Millis>>, StoreError>;
 }
 
-/// A user's mentions in these rooms, up to [`MAX_MENTIONS`] in each. Those in other rooms take none of their places.
+/// A user's mentions in these rooms, as [`Marks::mentions_in`] finds them. Those in other rooms take none of their places.
 ///
 /// # Errors
 /// When the store fails.

@@ -235,7 +235,7 @@ pass_on! { Marks:
     fn put_read_mark(user: UserId, room: RoomId, seq: Seq) -> Seq;
     fn read_marks(user: UserId, rooms: &[RoomId]) -> Vec<Seq>;
     fn mentions(user: UserId) -> Vec<(RoomId, Mention)>;
-    fn mentions_in(user: UserId, room: RoomId) -> Vec<Mention>;
+    fn mentions_upto(user: UserId, room: RoomId, upto: Seq) -> Vec<Mention>;
     fn delete_mentions(user: UserId, room: RoomId, upto: Seq) -> ();
     fn put_last_seen(user: UserId, at: Millis) -> ();
     fn last_seen(users: &[UserId]) -> Vec<Option<Millis>>;

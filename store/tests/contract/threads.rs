@@ -8,7 +8,7 @@ use rookery_store::{
     traits::{
         log::{BUCKET_ROWS, Row},
         marks::{MAX_MENTIONS, mentions_in_rooms},
-        members::{DerivedUpdates, Mention},
+        members::{Concern, DerivedUpdates, Mention},
         threads::{FollowedThread, Participants, ThreadEntry},
     },
 };
@@ -117,6 +117,16 @@ pub(crate) async fn mentions_in_other_rooms_hide_none(store: Arc<dyn Store>) {
         found,
         [(before, 1), (ROOM, 1), (ROOM, 2)].map(|(room, seq)| (room, Mention::by_name(BOB, seq)))
     );
+}
+
+pub(crate) async fn own_messages_hide_no_mention(store: Arc<dyn Store>) {
+    let own = |seq| Mention { user: BOB, seq, concern: Concern::Author { mentions_room: false } };
+    let mentions =
+        Vec::from_iter([Mention::by_name(BOB, 1)].into_iter().chain((2..=MAX_MENTIONS as Seq + 2).map(own)));
+    let updates = DerivedUpdates { mentions: mentions.clone(), ..DerivedUpdates::default() };
+    store.put_derived(ROOM, &updates).await.unwrap();
+    let found = mentions_in_rooms(&*store, BOB, &[ROOM]).await.unwrap();
+    assert_eq!(found, Vec::from_iter(mentions.into_iter().map(|mention| (ROOM, mention))));
 }
 
 pub(crate) async fn all_followers_and_the_newest_mentions_are_read(store: Arc<dyn Store>) {

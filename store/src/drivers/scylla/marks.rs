@@ -97,9 +97,9 @@ impl Marks for ScyllaStore {
         Ok(found.into_iter().map(mention).collect())
     }
 
-    async fn mentions_in(&self, user: UserId, room: RoomId) -> Result<Vec<Mention>, StoreError> {
-        let values = (user.to_bytes(), room.to_bytes(), limit(MAX_MENTIONS));
-        let found = self.core.rows(&self.core.statements.mentions_in, values).await?;
+    async fn mentions_upto(&self, user: UserId, room: RoomId, upto: Seq) -> Result<Vec<Mention>, StoreError> {
+        let values = (user.to_bytes(), room.to_bytes(), int(upto), limit(MAX_MENTIONS));
+        let found = self.core.rows(&self.core.statements.mentions_upto, values).await?;
         let mention = |(seq, own)| Mention { user, seq, concern: Concern::from_column(own) };
         Ok(found.into_iter().rev().map(mention).collect())
     }

@@ -393,8 +393,8 @@ statements! {
     // Read marks, last-seen times and the audit log.
     read_marks: Read = "SELECT room, seq FROM {ks}.read_mark WHERE user = ? AND room IN ?";
     mentions: Read = "SELECT room, seq, own_mentions_room FROM {ks}.mention WHERE user = ? LIMIT ?";
-    mentions_in: Read =
-        "SELECT seq, own_mentions_room FROM {ks}.mention WHERE user = ? AND room = ? ORDER BY room DESC, seq DESC LIMIT ?";
+    mentions_upto: Read =
+        "SELECT seq, own_mentions_room FROM {ks}.mention WHERE user = ? AND room = ? AND seq <= ? ORDER BY room DESC, seq DESC LIMIT ?";
     put_mention: Upsert = "INSERT INTO {ks}.mention (user, room, seq) VALUES (?, ?, ?) USING TIMESTAMP ?";
     put_own_message: Upsert = "INSERT INTO {ks}.mention (user, room, seq, own_mentions_room) VALUES (?, ?, ?, ?) USING TIMESTAMP ?";
     drop_mentions: Upsert =

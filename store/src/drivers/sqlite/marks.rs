@@ -73,10 +73,10 @@ impl Marks for SqliteStore {
         self.all(sql, values, |row| Ok((codec::room_id(row, 3)?, mention(row)?))).await
     }
 
-    async fn mentions_in(&self, user: UserId, room: RoomId) -> Result<Vec<Mention>, StoreError> {
-        let sql = "SELECT * FROM (SELECT user, seq, own_mentions_room FROM mention WHERE user = ?1 AND room = ?2 ORDER BY seq DESC LIMIT ?3)
-                 ORDER BY seq";
-        let values = (user.to_bytes(), room.to_bytes(), codec::rows(MAX_MENTIONS));
+    async fn mentions_upto(&self, user: UserId, room: RoomId, upto: Seq) -> Result<Vec<Mention>, StoreError> {
+        let sql = "SELECT * FROM (SELECT user, seq, own_mentions_room FROM mention WHERE user = ?1 AND room = ?2 AND seq <= ?3
+                 ORDER BY seq DESC LIMIT ?4) ORDER BY seq";
+        let values = (user.to_bytes(), room.to_bytes(), int(upto), codec::rows(MAX_MENTIONS));
         self.all(sql, values, mention).await
     }
 
