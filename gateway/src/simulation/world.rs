@@ -287,14 +287,16 @@ impl World {
         (self.wrong, happened)
     }
 
-    /// Gives the second user a new read mark in the first room, and after it a mention and a deleted message. Few runs end so by
-    /// chance. The other room stays as the faults have left it.
+    /// Gives the second user a new read mark in the first room, and after it a mention, a ticked mention and a deleted message.
+    /// Few runs end so by chance. The other room stays as the faults have left it.
     async fn leave_news(&mut self) {
         let say = |kind, extra| Event::Say { who: PEOPLE - 1, room: 0, kind, which: 0, bytes: 0, extra };
         for event in [
             say(Kind::Message, Extra::None),
             Event::Look { who: 2, room: 0, marks: true },
             say(Kind::Message, Extra::Mention(2)),
+            say(Kind::Message, Extra::Mention(2)),
+            Event::Tick { which: 1, room: 0 },
             say(Kind::Message, Extra::None),
             say(Kind::Deletion, Extra::None),
         ] {
