@@ -77,7 +77,7 @@
   followZone();
   views.followRoute();
   followDrafts();
-  later.follow(() => views.current === "later" || views.current === "inbox");
+  later.follow();
   onMount(() => {
     void update.begin();
     notifier.begin();

@@ -19,31 +19,38 @@ vi.hoisted(() => {
 
 const { rookery } = chat;
 Object.defineProperty(rookery, "me", { value: "ada" });
+chat.started = true;
 
 const plain = (seq: number, text = "x"): Entry => ({ seq, at: seq, from: "bob", kind: "message", body: { text } });
 const body = withMentions("x", { users: ["ada"] });
 const serverHas = (...log: Entry[]) =>
   vi.spyOn(rookery.rest, "messages").mockImplementation(async (_, seqs) => ({ items: log.filter(({ seq }) => seqs.includes(seq)) }));
 
-test("the mentions in a room that was joined on another device are items, also those in threads", async () => {
+test("the mentions of everybody in a room that was joined on another device are items, beside those of the view", async () => {
   const log: Entry[] = [
     plain(2),
-    { ...plain(3), body },
+    { ...plain(3), body: withMentions("x", { room: true }) },
     { ...plain(4), body },
     { ...plain(5), kind: "reply", target: 2, body: inThread(body) },
   ];
   serverHas(...log);
   const entries = vi.spyOn(rookery.rest, "entries").mockResolvedValue({ entries: log } as PageOfLog);
-  const needThread = vi.fn();
-  const feed = new InboxFeed(rookery, needThread);
+  const feed = new InboxFeed(rookery);
+  feed.include(log.slice(2).map((entry) => ({ kind: "mention", room: "new", entry, unread: true })));
   onTestFinished(feed.follow());
 
-  rookery.connection["emit"]("frame", { type: "heads", rooms: [{ room: "new", head: 5, unread: 3 }] });
+  rookery["emit"]("heads", [{ room: "new", head: 5, unread: 3 }]);
   const room = { id: "new", role: "member", durability: "durable", head: 5, read_seq: 1 } as ListedRoom;
   vi.spyOn(rookery, "room").mockReturnValue(room);
   for (let times = 0; times < 2; times++) rookery["emit"]("rooms", [room]);
   await vi.advanceTimersByTimeAsync(0);
   expect(feed.items.map(({ entry }) => entry.seq)).toEqual([5, 4, 3]);
-  expect(needThread.mock.calls).toEqual([["new", 2]]);
   expect(entries).toHaveBeenCalledOnce();
+});
+
+test("a reaction that is taken back leaves the inbox, and a mention that the view no longer has stays", () => {
+  const feed = new InboxFeed(rookery);
+  feed.include((["mention", "reaction"] as const).map((kind, at) => ({ kind, room: "yard", entry: plain(at + 1), unread: true })));
+  feed.include([]);
+  expect(feed.items.map(({ kind }) => kind)).toEqual(["mention"]);
 });

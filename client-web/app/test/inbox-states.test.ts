@@ -9,7 +9,7 @@ import {
   type OwnProfile,
   type PageOfLog,
 } from "@rookery/sdk";
-import { beforeEach, expect, test, vi } from "vitest";
+import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import released from "../../test/fixtures/storage-0.4.0.json";
 import type { Item } from "../src/inbox/items.js";
 import { Marking } from "../src/inbox/marking.svelte.js";
@@ -23,6 +23,7 @@ import { settings } from "../src/lib/settings/settings.svelte.js";
 import { account } from "../src/lib/storage/account.js";
 import { beginQueue } from "../src/lib/storage/queue.svelte.js";
 import { NOTHING_SHOWN } from "../src/lib/timeline/past.js";
+import { replaceItems } from "./view.js";
 
 vi.hoisted(() => {
   vi.useFakeTimers();
@@ -46,31 +47,29 @@ const yard = { id: "yard", role: "member", durability: "durable", head: 20, read
 const settle = () => vi.advanceTimersByTimeAsync(0);
 const tick = (seq: number) => inboxStates.set("yard", [stateOf("yard", mention(seq), "ada", false)], true);
 
-const list = vi.fn<(cursor?: string) => Promise<{ items: InboxState[]; next?: string }>>();
 const change = vi.fn<(room: string, change: InboxChange) => Promise<{ items: InboxState[] }>>();
 const markRead = vi.fn();
 const requests = () => change.mock.calls.map(([, request]) => request);
 
 Object.defineProperty(rookery.connection, "state", { value: "ready" });
 Object.assign(rookery, { markRead });
-Object.assign(rookery.rest, { inboxStates: list, changeInbox: change });
+Object.assign(rookery.rest, { changeInbox: change });
 Object.assign(chat, { me: { id: "ada" } as OwnProfile, rooms: [yard] });
 account.enter("ada", false);
-list.mockResolvedValue({ items: [] });
 inboxStates.begin();
 
 /** Another device has changed the states. */
 async function announce(...items: InboxState[]): Promise<void> {
-  list.mockResolvedValue({ items });
-  rookery["emit"]("preferences", undefined);
+  replaceItems(rookery, "inbox/", Object.fromEntries(items.map((item) => [`inbox/yard/${item.entry.seq}`, { has_state: true, ...item }])));
   await settle();
 }
 
 beforeEach(async () => {
   vi.resetAllMocks();
-  vi.spyOn(rookery.rest, "preferences").mockResolvedValue({ values: {} } as never);
   vi.spyOn(rookery.rest, "changePreferences").mockImplementation(async (values) => ({ values }) as never);
   change.mockResolvedValue({ items: [] });
+  // Also ends the states that only a response has had.
+  await announce(listed(1, false));
   await announce();
   await vi.advanceTimersByTimeAsync(10_000);
   chat.rooms = [yard];
@@ -78,7 +77,6 @@ beforeEach(async () => {
 
 test("a tick counts at once, and is sent again after a lost response", async () => {
   change.mockRejectedValueOnce(new Refusal("unreachable", "", 0)).mockResolvedValue({ items: [listed(12, false)] });
-  list.mockResolvedValue({ items: [listed(12, false)] });
   tick(12);
   await settle();
   expect([chat.badge, account.names("unsent.").length]).toEqual([1, 1]);
@@ -98,16 +96,6 @@ test.each(["before", "after"])("a tick counts once if the new count arrives %s i
     await settle();
     expect(chat.badge).toBe(1);
   }
-});
-
-test("the SDK learns which items are done, because it counts an open room by itself", async () => {
-  const setDoneItems = vi.spyOn(rookery, "setDoneItems");
-  await announce(listed(3, true), listed(12, false));
-  await announce();
-  expect(setDoneItems.mock.calls).toEqual([
-    ["yard", [12]],
-    ["yard", []],
-  ]);
 });
 
 test("closing an unread conversation ticks its messages off if a read mark would cause a receipt, and that can be undone", async () => {
@@ -152,18 +140,31 @@ test("the changes that 0.4.0 could not send reach the server", async () => {
   expect(account.names("unsent.")).toEqual([]);
 });
 
-test("all pages are loaded, also after an empty one", async () => {
-  list.mockResolvedValueOnce({ items: [], next: "more" });
-  await announce(listed(3, true));
-  expect(chat.badge).toBe(3);
+test("only the items with `has_state` are states, and none that is done before the read mark", async () => {
+  const { get } = rookery.view;
+  const marked = vi.spyOn(rookery.view, "get").mockImplementation((key) => (key === "rooms/yard" ? yard : get.call(rookery.view, key)));
+  onTestFinished(() => marked.mockRestore());
+  await announce(listed(3, true), listed(4, false), { ...listed(12, true), has_state: false } as InboxState);
+  expect(inboxStates.overrides.all.map(({ seq }) => seq)).toEqual([3]);
+});
+
+test("a response does not undo what the view has reported meanwhile", async () => {
+  let respond!: (response: { items: InboxState[] }) => void;
+  change.mockReturnValue(new Promise((resolve) => (respond = resolve)));
+  tick(12);
+  await settle();
+  await announce(listed(3, true), listed(12, false));
+  respond({ items: [listed(12, false)] });
+  await settle();
+  expect(inboxStates.overrides.all.map(({ seq }) => seq)).toEqual([3, 12]);
 });
 
 test("a kept item stops counting when it is deleted", async () => {
   await announce(listed(3, true));
-  list.mockResolvedValue({ items: [] });
-  rookery.connection["emit"]("frame", { type: "latest", room: "yard", entries: [{ ...plain(21), kind: "deletion", target: 3 }] });
-  await settle();
-  expect(chat.badge).toBe(2);
+  chat.rooms = [{ ...yard, unread: 0, mentions: 0 }];
+  expect(chat.badge).toBe(1);
+  await announce();
+  expect(chat.badge).toBe(0);
 });
 
 test("refused changes are dropped, and only the user's own tick is reported", async () => {
@@ -206,7 +207,6 @@ test.each([true, false])(
   "a reminder that is made new after its tick is due again, or else its row is new (accepted: %s)",
   async (isAccepted) => {
     const scheduled = {
-      list: async () => ({ items: [] }),
       delete: vi.fn(async () => {}),
       change: vi.fn(async () => ({})),
       create: vi.fn(async (id) => ({ id })),
@@ -234,7 +234,7 @@ test("marking a room as read ends its kept items, also those that the page has n
 });
 
 test("marking many rooms as read costs a request only for those in which the server keeps items", async () => {
-  list.mockResolvedValue({ items: [listed(3, true)] });
+  await announce(listed(3, true));
   await markSectionRead(() => [yard, { ...yard, id: "shed" }]);
   await settle();
   expect(change.mock.calls).toEqual([["yard", { done_upto: 20 }]]);

@@ -1,11 +1,12 @@
 /**
  * Every kind of event against every place that shows it. The application's state, notifier and components are real, and are rendered to
- * text. The test takes the part of the server and of the SDK's counting.
+ * text. The test takes the part of the server and of the SDK's list of rooms.
  */
 import {
   inThread,
   isMentioned,
   isOnlyInThread,
+  mentionsOf,
   threadOf,
   withMentions,
   type Entry,
@@ -21,6 +22,7 @@ import { beforeEach, describe, expect, test, vi } from "vitest";
 import { InboxFeed } from "../src/inbox/feed.svelte.js";
 import { itemsOf } from "../src/inbox/items.js";
 import { chat } from "../src/lib/chat.svelte.js";
+import { listedInbox } from "../src/lib/inbox/listed.svelte.js";
 import { Overrides, stateOf } from "../src/lib/inbox/overrides.js";
 import { notifications } from "../src/lib/notifications/notifications.svelte.js";
 import { notifier } from "../src/lib/notifications/notifier.svelte.js";
@@ -33,6 +35,7 @@ import ListTools from "../src/list/ListTools.svelte";
 import RoomRow from "../src/list/RoomRow.svelte";
 import Announcer from "../src/parts/Announcer.svelte";
 import BackLink from "../src/room/BackLink.svelte";
+import { replaceItems, tellItems } from "./view.js";
 
 const notify = vi.hoisted(() => {
   vi.useFakeTimers();
@@ -58,7 +61,6 @@ const BOB = { id: "bob", name: "bob", display_name: "Bob", colour: "" };
 /** Ada's message, whose thread she follows, and two of Bob. */
 const [HERS, HIS, ANOTHER] = [1, 2, 3];
 let rooms: ListedRoom[] = [];
-let threads: FollowedThread[] = [];
 let feed: InboxFeed;
 const log: Entry[] = ["ada", "bob", "bob"].map((from, at) => ({ seq: at + 1, at, from, kind: "message", body: { text: "Earlier" } }));
 
@@ -78,6 +80,15 @@ const newRoom = (id: string, more: object = {}) =>
     ...more,
   }) as ListedRoom;
 const setRooms = (all: ListedRoom[]): void => emit("rooms", (rooms = all));
+const threadAt = (room: string, root: number) => rookery.view.get<FollowedThread>(`threads/${room}/${root}`);
+const changeThread = (room: string, root: number, change: Partial<FollowedThread>): void =>
+  tellItems(rookery, { [`threads/${room}/${root}`]: { room, root: log[root - 1], read_seq: root, ...threadAt(room, root), ...change } });
+
+function listInInbox(room: string, entry: Entry): void {
+  const about = entry.target === HERS && threadOf(entry) === null ? { kind: "reply", target: log[HERS - 1] } : { kind: "mention" };
+  tellItems(rookery, { [`inbox/${room}/${entry.seq}`]: { room, entry, unread: true, has_state: false, ...about } });
+  feed.include(listedInbox.items!);
+}
 
 /** Bob's messages, which arrive in one frame. */
 function arrive(room: string, ...messages: Partial<Entry>[]): void {
@@ -92,22 +103,20 @@ function arrive(room: string, ...messages: Partial<Entry>[]): void {
       one.id === room ? { ...one, head: log.length, unread: one.unread + inRoom.length, mentions: one.mentions + mentions } : one,
     ),
   );
-  emit("news", { room, entries });
   for (const last of entries) {
     const root = threadOf(last);
-    if (!root || (root !== HERS && !isMentioned("ada", last))) continue;
-    const known = threads.find((one) => one.room === room && one.root.seq === root);
-    const unread = (known?.unread ?? 0) + 1;
-    threads = [...threads.filter((one) => one !== known), { room, root: log[root - 1]!, last, replies: unread, unread, read_seq: root }];
-    emit("threads", [{ room, root, head: last.seq }]);
+    if (mentionsOf(last).users.includes("ada")) listInInbox(room, last);
+    if (!root || (root !== HERS && !threadAt(room, root) && !isMentioned("ada", last))) continue;
+    const unread = (threadAt(room, root)?.unread ?? 0) + 1;
+    changeThread(room, root, { last, replies: unread, unread });
   }
+  emit("news", { room, entries });
 }
 
 Object.defineProperties(rookery, { me: { value: "ada" }, rooms: { get: () => rooms } });
 Object.assign(rookery, { room: (id: string) => rooms.find((room) => room.id === id), includeRooms: async () => {} });
 Object.assign(rookery.people, { profile: () => BOB });
 Object.assign(rookery.rest, {
-  findFollowedThreads: async () => ({ items: threads }),
   messages: async (_: string, seqs: number[]) => ({ items: seqs.map((seq) => log[seq - 1]) }),
   entries: async (_: string, { after }: { after: number }) => ({ entries: [log[after]] }),
 });
@@ -119,8 +128,7 @@ notifications.choose("Muted", { level: "nothing" });
 notifier.begin();
 
 beforeEach(async () => {
-  threads = [];
-  await chat.threads.load();
+  for (const prefix of ["threads/", "inbox/"]) replaceItems(rookery, prefix);
   setRooms([
     newRoom("Yard"),
     newRoom("Alerts"),
@@ -134,7 +142,7 @@ beforeEach(async () => {
   chat.overrides = undefined;
   rookery.people.blocked.set([]);
   vi.clearAllMocks();
-  feed = new InboxFeed(rookery, () => {});
+  feed = new InboxFeed(rookery);
   return feed.follow();
 });
 
@@ -205,7 +213,7 @@ const TABLE: [
   ["a mention of everybody", "Yard", { body: withMentions("Hi", { room: true }) }, "@N mentions", "each", "mention", "Bob in Yard: Hi"],
   ["a reply", "Yard", { ...MENTION, target: HERS }, "@N mentions", "each", "reply", "Bob in Yard: Hi"],
   ["a reply without a mention", "Yard", { ...PLAIN, target: HERS }, "N unread", "not", "", ""],
-  ["a reply in a followed thread", "Yard", replyTo(HERS), IN_THREAD, "thread", "thread", "New reply in a thread in Yard"],
+  ["a reply in a followed thread", "Yard", replyTo(HERS), IN_THREAD, "thread", "thread", "Bob in Yard: Hi"],
   ["a mention in a thread", "Yard", replyTo(HIS, MENTION), IN_THREAD, "each", "mention", "Bob in Yard: Hi"],
   ["another message", "Yard", PLAIN, "N unread", "not", "", ""],
   ["a reply in another thread", "Yard", replyTo(ANOTHER), "", "not", "", ""],
@@ -287,7 +295,7 @@ test("a mention does not hide the reply in a thread that came just before it", a
   expect(await places("Yard")).toMatchObject({
     phone: 2,
     inbox: ["mention", "thread"],
-    spoken: ["Bob in Yard: Hi", "New reply in a thread in Yard"],
+    spoken: ["Bob in Yard: Hi", "Bob in Yard: Hi"],
   });
 });
 
@@ -304,7 +312,7 @@ test.each([
 test("mentions that are kept new count everywhere, though their room and thread are read", async () => {
   arrive("Yard", MENTION, replyTo(HERS, MENTION));
   chat.overrides = new Overrides(log.slice(-2).map((entry) => stateOf("Yard", entry, "ada", true)));
-  threads = threads.map((thread) => ({ ...thread, unread: 0, read_seq: log.length }));
+  changeThread("Yard", HERS, { unread: 0, read_seq: log.length });
   setRooms([newRoom("Yard")]);
   expect(await places("Yard")).toMatchObject({
     row: `${IN_THREAD} @1 mentions`,
@@ -327,9 +335,7 @@ test("the user's scheduled reply neither reads its thread nor is news", async ()
     target: HERS,
     body: inThread({ text: "Later", mark_read: false }),
   });
-  threads = threads.map((thread) => ({ ...thread, last }));
-  rookery.timelines["emit"]("entries", { room: "Yard", entries: [last], live: true });
-  emit("threads", [{ room: "Yard", root: HERS, head: last.seq }]);
+  changeThread("Yard", HERS, { last });
   expect(chat.badge).toBe(1);
   expect(await places("Yard")).toMatchObject({ threadsCount: 1, spoken: [], sounds: 0 });
   expect(chat.threads.find("Yard", HERS)).toMatchObject({ unread: 1, read_seq: HERS });
@@ -344,40 +350,32 @@ test.each([
   expect(await places("Yard")).toMatchObject({ inbox, inboxCount: inbox.length, threadsCount: 1 });
 });
 
-test("the total has the mentions in a thread that were written without a connection, at the cost of one request", async () => {
+test("the total has the mentions in a thread that were written without a connection", async () => {
   const replies = [1, 2].map(
     (): Entry => (log[log.length] = { seq: log.length + 1, at: Date.now(), from: "bob", kind: "reply", ...replyTo(HERS, MENTION) }),
   );
-  threads = [{ room: "Yard", root: log[HERS - 1]!, last: replies[1]!, replies: 2, unread: 2, read_seq: HERS }];
-  const inbox = vi.fn(async () => ({ items: replies.map((entry) => ({ kind: "mention", room: "Yard", entry, unread: true })) }));
-  Object.assign(rookery.rest, { inbox });
-  for (let connects = 0; connects < 2; connects++) {
-    emit("state", { state: "ready" });
-    await vi.advanceTimersByTimeAsync(1_000);
-  }
-  expect([chat.badge, inbox.mock.calls.length]).toEqual([2, 1]);
+  changeThread("Yard", HERS, { last: replies[1]!, replies: 2, unread: 2 });
+  for (const entry of replies) listInInbox("Yard", entry);
+  expect(chat.badge).toBe(2);
 });
 
 test("the user's own reply leaves an earlier reply unread until the server says otherwise", async () => {
   arrive("Yard", replyTo(HERS));
   await vi.advanceTimersByTimeAsync(10_000);
   const last: Entry = (log[log.length] = { seq: log.length + 1, at: Date.now(), from: "ada", kind: "reply", ...replyTo(HERS) });
-  threads = threads.map((thread) => ({ ...thread, last }));
-  rookery.timelines["emit"]("entries", { room: "Yard", entries: [last], live: true });
+  changeThread("Yard", HERS, { last });
   expect(await places("Yard")).toMatchObject({ inboxCount: 1, threadsCount: 1 });
-  emit("threads", [{ room: "Yard", root: HERS, read: last.seq }]);
+  changeThread("Yard", HERS, { read_seq: last.seq, unread: 0 });
   expect(chat.badge).toBe(0);
 });
 
 test.each([
   [1, ["Yard"]],
   [0, []],
-])("a reply that is announced without its position notifies if its thread then has %i unread", async (unread, notified) => {
+])("a reply that only the view announces notifies if its thread has %i unread", async (unread, notified) => {
   const last: Entry = (log[log.length] = { seq: log.length + 1, at: Date.now(), from: "bob", kind: "reply", ...replyTo(HERS) });
-  threads = [{ room: "Yard", root: log[HERS - 1]!, last, replies: 1, unread, read_seq: HERS }];
-  emit("threads", [{ room: "Yard", root: HERS }]);
-  await vi.advanceTimersByTimeAsync(500);
-  expect(await places("Yard")).toMatchObject({ inboxCount: unread, notified });
+  changeThread("Yard", HERS, { last, replies: 1, unread });
+  expect(await places("Yard")).toMatchObject({ inboxCount: unread, notified, spoken: repeated("New reply in a thread in Yard", unread) });
 });
 
 test("of all events at once, each is counted, five are spoken, and then the number of the others", async () => {
@@ -422,12 +420,11 @@ test("without a search, the inbox has the unread mentions of everybody, and know
     PLAIN,
   );
   Object.assign(rookery.rest, {
-    inbox: async () => ({ items: [] }),
     searchMessages: () => Promise.reject(new Error("unsupported")),
     timeline: async (_: string, { after }: { after: number }) => ({ items: log.slice(after), newer: null }),
   });
   rookery.people.blocked.set(["eve"]);
-  const opened = new InboxFeed(rookery, () => {});
+  const opened = new InboxFeed(rookery);
   await opened.load();
   expect([opened.present.map(({ entry }) => entry.body?.["text"]), opened.lacksRoomMentions, opened.failure]).toEqual([
     ["Closed on Friday"],

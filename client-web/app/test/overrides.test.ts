@@ -17,7 +17,7 @@ const isNew = (entry: Entry) => stateOf("yard", entry, "ada", true);
 const isDone = (entry: Entry) => stateOf("yard", entry, "ada", false);
 const YARD = { id: "yard", read_seq: 10 };
 
-test("counts gain the new items before the read mark", () => {
+test("counts have the new items before the read mark once", () => {
   const overrides = new Overrides([
     isNew(mention(4)),
     isNew(said(5)),
@@ -28,12 +28,14 @@ test("counts gain the new items before the read mark", () => {
     isNew(reply(7)),
     isDone(reply(15)),
   ]);
-  expect(overrides.mentions(YARD, 1)).toBe(2);
-  expect(overrides.unread(YARD, 3)).toBe(5);
-  expect(overrides.mentions({ ...YARD, read_seq: 20 }, 0), "after the mark has moved").toBe(2);
-  expect(overrides.unread(YARD, 8, 4), "the count of `Mark unread` has message 5 already").toBe(9);
-  expect(overrides.mentions(YARD, 0), "a count that is too low hides no new item").toBe(1);
-  expect(overrides.unread({ id: "shed", read_seq: 0 }, 3)).toBe(3);
+  const counts = (unread: number, mentions: number, more = {}) => overrides.counts({ ...YARD, head: 20, unread, mentions, ...more });
+  expect(counts(5, 2), "the view has counted them").toEqual({ unread: 5, mentions: 2 });
+  expect(counts(0, 0, { read_seq: 20 }), "after the mark has moved").toEqual({ unread: 3, mentions: 2 });
+  expect(counts(0, 0), "a count that is too low hides no new item").toEqual({ unread: 2, mentions: 1 });
+  expect(counts(3, 0, { id: "shed" })).toEqual({ unread: 3, mentions: 0 });
+  expect(overrides.kept("yard", 4), "the count of `Mark unread` has message 5 already").toHaveLength(1);
+  const renewed = new Overrides([], [{ room: "yard", states: [isNew(mention(4))] }]);
+  expect(renewed.counts({ ...YARD, head: 20, unread: 3, mentions: 1 }), "a change that waits").toEqual({ unread: 4, mentions: 2 });
 });
 
 const COUNTED = { ...YARD, head: 20, unread: 5, mentions: 2 };

@@ -17,10 +17,12 @@ import { InboxFeed } from "../src/inbox/feed.svelte.js";
 import InboxRow from "../src/inbox/InboxRow.svelte";
 import Quoted from "../src/later/Quoted.svelte";
 import { chat } from "../src/lib/chat.svelte.js";
+import { listedInbox } from "../src/lib/inbox/listed.svelte.js";
 import { presentHits } from "../src/lib/search/present.js";
 import { clockTime, dayName, language } from "../src/lib/settings/language.svelte.js";
 import { Lines } from "../src/lib/timeline/lines.js";
 import { NOTHING_SHOWN } from "../src/lib/timeline/past.js";
+import { replaceItems, tellItems } from "./view.js";
 
 vi.hoisted(() => {
   process.env["TZ"] = "Europe/London";
@@ -69,6 +71,8 @@ function announce(kind: "edit" | "deletion" | "reaction", target = 1): void {
 }
 const editOnServer = (text: string) => (stored![0] = { ...said(1, text), edited_at: Date.now() });
 
+tellItems(rookery, {});
+
 beforeEach(async () => {
   await settle();
   head = 10;
@@ -98,15 +102,16 @@ const VIEWS: Record<string, () => Promise<() => string>> = {
   async threads() {
     const [root, last] = [stored![0]!, { ...said(3, "yes"), kind: "reply", target: 1, body: inThread({ text: "yes" }) }];
     stored!.push(last);
-    vi.spyOn(rest, "findFollowedThreads").mockResolvedValue({ items: [{ room: room.id, root, last, replies: 1, unread: 0, read_seq: 3 }] });
-    await chat.threads.load();
+    tellItems(rookery, { [`threads/${room.id}/1`]: { room: room.id, root, last, replies: 1, unread: 0, read_seq: 3 } });
     return () =>
       render(InboxRow, { props: { item: { key: "", kind: "thread", room, seq: 1, isNew: false, entry: last, target: root } } }).body;
   },
   async inbox() {
     vi.spyOn(rest, "searchMessages").mockResolvedValue({ items: [], complete: true });
-    vi.spyOn(rest, "inbox").mockResolvedValue({ items: stored!.map((entry) => ({ kind: "mention", room: room.id, entry, unread: true })) });
-    const feed = new InboxFeed(rookery, () => {});
+    const items = stored!.map((entry) => [`inbox/${room.id}/${entry.seq}`, { kind: "mention", room: room.id, entry, unread: true }]);
+    replaceItems(rookery, "inbox/", Object.fromEntries(items));
+    const feed = new InboxFeed(rookery);
+    feed.include(listedInbox.items!);
     await feed.load();
     return () =>
       feed.present
@@ -155,7 +160,7 @@ describe.each(Object.entries(VIEWS))("%s", (_, open) => {
 
   test("makes no request while no message changes", async () => {
     announce("reaction");
-    frame({ type: "heads", rooms: [{ room: room.id, head, unread: 0 }] });
+    rookery["emit"]("heads", [{ room: room.id, head, unread: 0 }]);
     await vi.advanceTimersByTimeAsync(600_000);
     await shown();
     expect(requests).not.toHaveBeenCalled();
@@ -163,7 +168,7 @@ describe.each(Object.entries(VIEWS))("%s", (_, open) => {
 
   test.each([
     ["is announced", () => announce("edit")],
-    ["has only moved the head", () => frame({ type: "heads", rooms: [{ room: room.id, head: head + 1, unread: 0 }] })],
+    ["has only moved the head", () => rookery["emit"]("heads", [{ room: room.id, head: head + 1, unread: 0 }])],
     ["is in a gap before the announced entries", () => (head++, announce("reaction"))],
     ["a page of the preview has revealed", () => messages.reached(room.id, head + 1)],
     ["was made without a connection", () => messages.doubt()],

@@ -2,6 +2,7 @@
 import { inThread, Refusal, type Entry, type FollowedThread, type ListedRoom, type OwnProfile, type ScheduledItem } from "@rookery/sdk";
 import { beforeEach, expect, test, vi } from "vitest";
 import type { Copy } from "../src/lib/storage/cache.js";
+import { tellItems } from "./view.js";
 
 vi.useFakeTimers();
 
@@ -84,7 +85,7 @@ async function openPage() {
     setRoomNotifications: answer("mute"),
     changePreferences: answer("preferences", { values: {} }),
   });
-  Object.assign(rookery.rest.scheduled, { delete: answer("finish"), list: async () => ({ items: [] }) });
+  Object.assign(rookery.rest.scheduled, { delete: answer("finish") });
 
   async function connect(room = ROOM): Promise<void> {
     Object.assign(rookery, { room: () => room, markRead: answer("read") });
@@ -191,16 +192,22 @@ test("the blocked users of the last visit are hidden before there is a connectio
 
 test("quiet hours from another device apply as soon as the server announces them", async () => {
   const { chat, notifications, connect } = await openPage();
-  let quiet_hours: object | null = null;
-  Object.assign(chat.rookery.rest, {
-    notifications: async () => ({ rooms: [], quiet_hours, show_text: false }),
-    preferences: async () => ({ values: {} }),
-  });
+  const tell = (quiet_hours: object | null) => tellItems(chat.rookery, { "settings/notifications": { quiet_hours, show_text: false } });
   await connect();
   notifications.begin();
-  await vi.advanceTimersByTimeAsync(0);
-  quiet_hours = { from: "22:00", until: "07:00" };
-  chat.rookery["emit"]("preferences", undefined);
-  await vi.advanceTimersByTimeAsync(0);
+  tell(null);
+  tell({ from: "22:00", until: "07:00" });
   expect(notifications.quiet).toEqual({ from: 22 * 60, until: 7 * 60 });
+});
+
+test("a preference stays while the view is late, and then follows the view", async () => {
+  const { chat, preferences, connect, waiting } = await openPage();
+  const tell = (name: string, value: unknown) => tellItems(chat.rookery, { [`settings/preferences/${name}`]: value });
+  tell("theme", "light");
+  preferences.change({ theme: "dark" });
+  await connect();
+  tell("density", "compact");
+  expect([preferences.values, waiting()]).toEqual([{ theme: "dark", density: "compact" }, []]);
+  tell("theme", null);
+  expect(preferences.values).toEqual({ density: "compact" });
 });

@@ -1,7 +1,9 @@
 /** The numbers of unread replies in followed threads. The test takes the server's part. */
 import type { FollowedThread } from "@rookery/sdk";
-import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
+import { beforeEach, expect, test, vi } from "vitest";
 import { chat } from "../src/lib/chat.svelte.js";
+import { LISTED } from "../src/lib/state/client.js";
+import { tellItems } from "./view.js";
 
 vi.hoisted(() => {
   vi.useFakeTimers();
@@ -18,48 +20,53 @@ vi.hoisted(() => {
 
 const { rookery, threads } = chat;
 const find = vi.spyOn(rookery.rest, "findFollowedThreads");
-const serverHas = (unread: number) =>
-  find.mockResolvedValue({
-    items: [{ room: "yard", root: { seq: 1 }, last: { seq: 1 + unread, at: unread }, read_seq: 1, unread } as FollowedThread],
+const thread = (unread: number, root = 1, read_seq = root) =>
+  ({ room: "yard", root: { seq: root }, last: { seq: read_seq + unread, at: unread }, read_seq, unread }) as FollowedThread;
+const snapshot = (...all: FollowedThread[]) =>
+  rookery.view.heard({
+    type: "view",
+    remove: [""],
+    items: Object.fromEntries(all.map((one) => [`threads/yard/${one.root.seq}`, one])),
+    complete: true,
   });
-const announce = (change: { head: number } | { read: number }) => rookery["emit"]("threads", [{ room: "yard", root: 1, ...change }]);
-const counted = async () => {
+const unread = (root = 1) => threads.find("yard", root)?.unread;
+
+beforeEach(() => {
+  snapshot(thread(1, 1, 100));
+  snapshot(thread(1));
+  find.mockReset();
+});
+
+test("the number follows a burst of replies without a request", async () => {
+  for (const count of [4, 8, 11]) tellItems(rookery, { "threads/yard/1": thread(count) });
+  threads.need("yard", 2);
   await vi.advanceTimersByTimeAsync(10_000);
-  return { unread: threads.find("yard", 1)!.unread, requests: find.mock.calls.length };
-};
-
-beforeEach(async () => {
-  serverHas(1);
-  await threads.load();
-  find.mockClear();
+  expect([unread(), threads.hasMore, find.mock.calls]).toEqual([11, false, []]);
 });
 
-test("a number that is shown follows a burst of replies with one request", async () => {
-  onTestFinished(threads.showCounts());
-  serverHas(11);
-  for (const head of [5, 9, 12]) announce({ head });
-  expect(await counted()).toEqual({ unread: 11, requests: 1 });
-});
-
-test("a busy thread costs no request until its number is shown", async () => {
-  threads.showCounts()();
-  serverHas(11);
-  announce({ head: 12 });
-  expect((await counted()).requests).toBe(0);
-  onTestFinished(threads.showCounts());
-  expect(await counted()).toEqual({ unread: 11, requests: 1 });
-});
-
-test("a response does not bring back replies that this page has read since", async () => {
-  onTestFinished(threads.showCounts());
-  serverHas(11);
-  announce({ head: 12 });
+test("the view does not bring back replies that this page has read since, but adds later ones", () => {
   threads.seen("yard", 1, 12, 0);
-  expect((await counted()).unread).toBe(0);
+  tellItems(rookery, { "threads/yard/1": thread(11) });
+  expect(unread()).toBe(0);
+  tellItems(rookery, { "threads/yard/1": thread(1, 1, 12) });
+  expect(unread()).toBe(1);
 });
 
-test("the threads are loaded again when a failed server may have changed them", async () => {
-  serverHas(3);
-  rookery.connection["emit"]("frame", { type: "changed", preferences: true, all: true });
-  expect((await counted()).unread).toBe(3);
+test("a thread that is read in part has the number that the page has counted", () => {
+  snapshot(thread(11));
+  threads.seen("yard", 1, 5, 7);
+  expect(unread()).toBe(7);
+});
+
+test("threads beyond the view's limit come from pages, until the view has them", async () => {
+  const listed = Array.from({ length: LISTED.threads }, (_, at) => thread(1, at + 1));
+  snapshot(...listed);
+  find.mockResolvedValue({ items: listed, next: "2" });
+  vi.spyOn(rookery.rest, "moreFollowedThreads").mockResolvedValue({ items: [thread(0, 500)] });
+  await threads.loadMore();
+  expect([unread(500), threads.hasMore]).toEqual([0, false]);
+  tellItems(rookery, { "threads/yard/500": thread(2, 500) });
+  expect(unread(500)).toBe(2);
+  tellItems(rookery, { "threads/yard/500": null });
+  expect(unread(500)).toBeUndefined();
 });

@@ -56,7 +56,7 @@ export class BlockList extends Emitter<BlockListEvents> {
   /** The server sends `blocks` before a connection's first counts, unless nobody is blocked. */
   heard(frame: ServerFrame): void {
     if (frame.type === "blocks") this.set(frame.users);
-    else if (!this.#isTold && (frame.type === "heads" || frame.type === "totals")) this.set([]);
+    else if (!this.#isTold && ["heads", "totals", "view"].includes(frame.type)) this.set([]);
     else return;
     this.#isTold = true;
     this.#release();

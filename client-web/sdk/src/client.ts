@@ -11,7 +11,8 @@ import type { Rest } from "./rest/rest.js";
 import type { ListedRoom } from "./rooms/roomlist.js";
 import type { Timeline } from "./messages/timeline.js";
 import type { Timelines } from "./messages/timelines.js";
-import type { Entry, ErrorCode, Id, PresenceStatus, Seq, ThreadHead } from "./protocol/wire.js";
+import type { Entry, ErrorCode, Head, Id, PresenceStatus, Seq, ThreadHead } from "./protocol/wire.js";
+import type { View } from "./view.js";
 
 export interface RookeryEvents {
   /** `retryAt`: the time of day of the next attempt, by the local clock. */
@@ -20,6 +21,8 @@ export interface RookeryEvents {
   signed_out: { reason: SignedOutReason };
   /** The list of rooms, or `roomTotals`, has changed. */
   rooms: ListedRoom[];
+  /** Rooms that have new entries, or are new to the user. `rooms` has them afterwards, unless the client lists only opened rooms. */
+  heads: Head[];
   /** The messages of a room as users see them: stored ones, then those that are being sent. */
   messages: { room: Id; messages: readonly Message[] };
   /**
@@ -57,6 +60,7 @@ export interface Client extends Pick<Emitter<RookeryEvents>, "on" | "once"> {
   readonly people: People;
   readonly connection: Connection;
   readonly timelines: Timelines;
+  readonly view: View;
   readonly me: Id;
   readonly rooms: ListedRoom[];
   readonly hasMoreRooms: boolean;

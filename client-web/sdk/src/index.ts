@@ -10,6 +10,7 @@
  * - `files/`: uploads and downloads.
  * - `connection/` and `auth/`: stay connected and signed in.
  * - `rest/`: the REST API and its types.
+ * - `view`: the lists that the server keeps current.
  * - `rooms/`, `people` and `authors`: the list of rooms; profiles, presence and typing. `blocklist` says whom to hide.
  * - `runtime/`: what the SDK needs from a browser or from Node (`platform`), events and deadlines.
  * - `client` and `rookery` put the parts together.
@@ -127,6 +128,7 @@ export type {
   RoomCommand,
 } from "./rest/integrations.js";
 export type { ListedRoom } from "./rooms/roomlist.js";
+export type { View, ViewEvents, ViewState } from "./view.js";
 export type { RoomScope } from "./rooms/roompages.js";
 export { LocalLocks, steadyClock, type Channel, type Clock, type Locks, type Platform, type Socket } from "./runtime/platform.js";
 export { MemoryStore, type Store } from "./storage/store.js";

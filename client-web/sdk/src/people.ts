@@ -52,8 +52,6 @@ export class People extends Emitter<PeopleEvents> {
   #typists = snapshots<Id[]>();
   /** Users to watch again. */
   #doubted = new Set<Id>();
-  /** The users whose profiles a request in flight brings. */
-  #expected: Promise<Id[]> | null = null;
 
   constructor(
     private readonly platform: Platform,
@@ -99,13 +97,9 @@ export class People extends Emitter<PeopleEvents> {
     if (news.length) this.emit("profiles", news);
   }
 
-  /**
-   * Announces a request whose response has complete profiles. `users` resolves to their owners, and must not reject. If that request
-   * follows a reconnect directly, these profiles are not requested a second time. The client calls this for the list of rooms.
-   */
-  expect(users: Promise<Id[]>): void {
-    this.#expected = users;
-    void users.then(() => this.#expected === users && (this.#expected = null));
+  /** Requests the watched profiles that may have changed without a connection. The client calls this when it has those of its list of rooms. */
+  catchUp(): void {
+    for (const user of this.#outdated(this.#first())) this.#wish(user);
   }
 
   /** With the known values of the fields that some responses omit. */
@@ -194,7 +188,6 @@ export class People extends Emitter<PeopleEvents> {
     const users = this.#first();
     this.#tell("watch", users);
     if (this.#watched.size > users.length) this.emit("too_many", { limit: this.#most() });
-    void this.#catchUp(this.#outdated(users));
     for (const user of this.#failed) this.#wish(user);
     this.#failed.clear();
   }
@@ -216,15 +209,6 @@ export class People extends Emitter<PeopleEvents> {
   #outdated(users: Id[]): Id[] {
     const now = this.platform.clock.now();
     return users.filter((user) => now - (this.#askedAt.get(user) ?? now) >= JUST_LOADED_MS);
-  }
-
-  /** Requests profiles after connecting, except those that come with another response. */
-  async #catchUp(users: Id[]): Promise<void> {
-    // A request from before this connection may miss a change. Other listeners of `ready` start theirs after this one.
-    this.#expected = null;
-    await Promise.resolve();
-    const loaded = new Set(await this.#expected);
-    if (this.connection.state === "ready") for (const user of users) if (!loaded.has(user)) this.#wish(user);
   }
 
   #unwatch(users: Id[]): void {

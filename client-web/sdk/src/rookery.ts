@@ -29,9 +29,9 @@ import { PlainRooms } from "./sending/plainrooms.js";
 import { detectPlatform, type Platform } from "./runtime/platform.js";
 import { Requests } from "./connection/requests.js";
 import { isRoomGone } from "./protocol/refusal.js";
-import type { List, MyRoom, Room, RoomFilter } from "./rest/resources.js";
+import type { List, MyRoom, Profile, Room, RoomFilter } from "./rest/resources.js";
 import { clientRequest } from "./rest/clientrequest.js";
-import { Rest } from "./rest/rest.js";
+import { Rest, withStatus } from "./rest/rest.js";
 import type { ListedRoom } from "./rooms/roomlist.js";
 import { RoomPages, type RoomScope } from "./rooms/roompages.js";
 import { Rooms } from "./rooms/rooms.js";
@@ -40,9 +40,24 @@ import { knowsEdits } from "./sending/edits.js";
 import { Self } from "./self.js";
 import type { Timeline } from "./messages/timeline.js";
 import { inThread } from "./protocol/threads.js";
+import { threadHeads } from "./messages/threadheads.js";
+import { View, type ViewEvents } from "./view.js";
 import { Timelines } from "./messages/timelines.js";
 import type { TokenSource } from "./auth/tokens.js";
-import type { Body, Entry, ErrorCode, Id, Kind, Millis, PresenceStatus, RoomTotals, Seq, ServerFrame, Welcome } from "./protocol/wire.js";
+import type {
+  Body,
+  Entry,
+  ErrorCode,
+  Id,
+  Kind,
+  Millis,
+  PresenceStatus,
+  RoomTotals,
+  Seq,
+  ServerFrame,
+  ViewRequest,
+  Welcome,
+} from "./protocol/wire.js";
 
 export interface RookeryOptions {
   /**
@@ -74,6 +89,8 @@ export interface RookeryOptions {
   spread?: boolean;
   /** Which rooms the list has by itself. Default: `all`. With the others, starting takes no longer for a user with thousands of rooms. */
   rooms?: RoomScope;
+  /** Further lists for `view`, which always has the rooms. Bots and clients with `rooms: "opened"` have no view. */
+  view?: Omit<ViewRequest, "rooms" | "known">;
   /** For large rooms that are not open, `last` and `news` have only the start of a text, may be 5 s late, and skip some messages without a mention. */
   previews?: boolean;
   /** For encrypted rooms: `() => import("@rookery/sdk/encryption")`. Called when the client meets the first one. */
@@ -100,6 +117,7 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
   readonly people: People;
   readonly connection: Connection;
   readonly timelines: Timelines;
+  readonly view: View;
   readonly files: Files;
   #platform: Platform;
   #server: string;
@@ -138,18 +156,18 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
     this.connection = new Connection(this.#platform, this.auth, {
       url,
       client: `rookery-sdk/${client}`,
-      resume: () => this.#rooms.resume(),
+      resume: () => this.timelines.resume(),
       latest: scope !== "opened",
       totals: scope !== "all",
       previews,
+      // With any number of threads, the view also gets each thread that has news later.
+      view: () =>
+        this.#rooms.viewRooms ? { threads: 1, ...options.view, rooms: this.#rooms.viewRooms, known: this.view.known } : undefined,
       prepare: () => this.#lifecycle.externalUser?.prepare?.(),
-      receive: (frame, pass) =>
-        this.#encryption.hooks(showsEncryption(frame))?.then(
-          (hooks) => hooks.receive(frame, pass),
-          () => pass(frame),
-        ) ?? pass(frame),
+      receive: (frame, pass) => this.#receive(frame, pass),
       ask: options.spread ? (signal) => askWhere(this.#platform, server, url, signal) : undefined,
     });
+    this.view = new View(this.connection);
     this.#requests = new Requests(this.#platform.clock, this.connection);
     this.timelines = new Timelines(this.#platform, this.connection, this.#requests);
     this.files = new Files(this.#platform, {
@@ -185,7 +203,7 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
       encryption: this.#encryption,
       resolveGroups: options.resolveGroups,
       lastSeen: options.lastSeen,
-      onacked: (pending, seq) => this.#rooms.acked(pending, seq),
+      onacked: (pending, seq) => this.#rooms.marks.acked(pending, seq),
     });
     this.#lifecycle = new Lifecycle(this.#platform, this, {
       events,
@@ -196,7 +214,7 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
     });
     this.#wire();
     // Last, so that it hears of frames when the timelines have them.
-    this.#rooms = new Rooms(this.#platform, this, this.#requests, new RoomPages(this.rest, scope), events.emit);
+    this.#rooms = new Rooms(this.#platform, this, this.#requests, new RoomPages(this.rest, scope), events.emit, this.#encryption);
     void this.#encryption.hooks(options.keys || this.#platform.hasKeys?.())?.catch(() => {});
   }
 
@@ -488,14 +506,6 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
     this.#rooms.markRead(room, seq);
   }
 
-  /**
-   * Names all inbox items of a room that the server has as done. The server's counts leave them out. The client counts an open room by
-   * itself, and needs this to do the same.
-   */
-  setDoneItems(room: Id, seqs: readonly Seq[]): void {
-    this.#rooms.setDone(room, seqs);
-  }
-
   /** Tells the room that the user is typing. Call it for every key; the frames are limited. */
   typing(room: Id): void {
     this.#self.typing(room);
@@ -534,6 +544,7 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
     this.connection.on("ready", (welcome) => this.#ready(welcome));
     this.connection.on("down", () => outgoing.disconnected());
     this.connection.on("frame", (frame) => this.#heard(frame));
+    this.view.on("changed", (event) => this.#viewed(event));
     this.connection.on("unreadable", ({ error }) => this.emit("fault", { what: "unreadable frame", detail: error }));
     this.timelines.on("timeline", (event) => {
       outgoing.timelineChanged(event.room);
@@ -550,14 +561,31 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
   }
 
   #ready(welcome: Welcome): void {
-    // The server does not report invitations and profile changes from the time without a connection.
-    if (this.#lifecycle.reloadsWhenReady) {
-      this.#rooms.reload();
-      void this.#self.loadProfile();
-    }
+    this.#rooms.connected(this.#lifecycle.reloadsWhenReady);
+    // The server does not report profile changes from the time without a connection.
+    if (this.#lifecycle.reloadsWhenReady) void this.#self.loadProfile();
     this.#lifecycle.reloadsWhenReady = true;
     this.#self.connected();
     this.#outgoing.sender?.connected(welcome);
+  }
+
+  #receive(frame: ServerFrame, pass: (frame: ServerFrame) => void): void {
+    // With a view, the server sends this frame for open rooms, too.
+    if (frame.type === "latest" && this.timeline(frame.room).live) return;
+    const hooks = this.#encryption.hooks(showsEncryption(frame));
+    if (!hooks) return pass(frame);
+    hooks.then(
+      (hooks) => hooks.receive(frame, pass),
+      () => pass(frame),
+    );
+  }
+
+  #viewed(event: ViewEvents["changed"]): void {
+    this.people.learn(
+      [...event.before.keys()].flatMap((key) => (key.startsWith("users/") && this.view.get<Profile>(key)) || []).map(withStatus),
+    );
+    const threads = threadHeads(this.view, event);
+    if (threads.length) this.emit("threads", threads);
   }
 
   #heard(frame: ServerFrame): void {
@@ -570,6 +598,8 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
         return this.#outgoing.sender?.ack(frame);
       case "refused":
         return this.#outgoing.sender?.refused(frame);
+      case "view":
+        return this.view.heard(frame);
       case "heads":
         return frame.threads && this.emit("threads", frame.threads);
       case "changed":
@@ -591,7 +621,8 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
 
   #clear(announces: boolean): void {
     const opened = [...this.#opened];
-    for (const part of [this.timelines, this.#conversations, this.people, this.#rooms, this.#outgoing.pending, this.#opened]) part.clear();
+    for (const part of [this.timelines, this.#conversations, this.people, this.view, this.#rooms, this.#outgoing.pending, this.#opened])
+      part.clear();
     if (!announces) return;
     for (const room of opened) {
       this.emit("timeline", { room, timeline: this.timeline(room) });

@@ -21,6 +21,7 @@ const listed = () => {
 
 async function block(...users: string[]): Promise<void> {
   world.server.tellAll({ type: "blocks", users: (world.server.blocks = users) });
+  for (const socket of world.server.sockets) world.server.tellItems(socket, [{ room: room.id }]);
   // A request of the fake server takes several steps of the clock.
   for (let steps = 0; steps < 5; steps++) await world.clock.advance(200);
 }

@@ -419,7 +419,7 @@ describe("receiving", () => {
     await until(() => alice.timeline(room.id).live && seqs(alice).length === 1, "the message");
   });
 
-  test("a reconnect resumes all rooms in one frame and misses nothing", async () => {
+  test("a reconnect resumes the open rooms in one frame and misses nothing", async () => {
     world.server.say(room, "before");
     const alice = await opened();
     const other = world.server.room("other");
@@ -433,11 +433,10 @@ describe("receiving", () => {
     const resume = world.server.of("identify").at(-1)!.resume;
     expect(resume).toEqual({
       [room.id]: { after: 1, open: true, incarnation: 1, check: room.log[0]!.at },
-      [other.id]: { after: 1, open: false },
     });
   });
 
-  test("the positions in a thousand busy rooms fit into a frame", async () => {
+  test("the positions of a user with a thousand busy rooms fit into a frame", async () => {
     const alice = await opened();
     for (let i = 0; i < 1_000; i++) Object.defineProperty(world.server.room(`room ${i}`), "head", { value: 123_456_789 });
     await alice.loadRooms();
@@ -445,7 +444,6 @@ describe("receiving", () => {
     const identify = world.server.of("identify").at(-1)!;
     expect(JSON.stringify(identify).length).toBeLessThan(65_536 - 4_096);
     expect(identify.resume![room.id]).toMatchObject({ open: true });
-    expect(Object.keys(identify.resume!).length).toBeGreaterThan(700);
   });
 
   test("a gap that the server reports is filled from history before later entries are shown", async () => {

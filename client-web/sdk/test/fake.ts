@@ -7,6 +7,7 @@ import {
   type Body,
   type ClientFrame,
   type Entry,
+  type ListedRoom,
   type MyRoom,
   type Platform,
   type Profile,
@@ -15,7 +16,9 @@ import {
   type ServerFrame,
   type Socket,
 } from "@rookery/sdk";
-import { DEFAULT_LIMITS } from "../src/protocol/wire.js";
+import { DEFAULT_LIMITS, type Head } from "../src/protocol/wire.js";
+import { countUnread } from "../src/rooms/roomlist.js";
+import { withNewEntries } from "../src/rooms/withoutview.js";
 
 export const id = (name: string): string =>
   Array.from(name, (c) => c.charCodeAt(0).toString(16))
@@ -79,6 +82,8 @@ class FakeSocket implements Socket {
   onerror: Socket["onerror"] = null;
   user = "";
   open = new Set<string>();
+  /** What the client has asked for, and whether it has received its snapshot. */
+  view: { rooms: number; hasSnapshot?: true } | undefined;
 
   constructor(private readonly server: FakeServer) {
     setImmediate(() => server.dialled(this));
@@ -103,7 +108,13 @@ class FakeSocket implements Socket {
     setImmediate(() => this.onclose?.({ code, reason }));
   }
 
+  /** With a view, the client receives items in place of `heads`. */
   tell(frame: ServerFrame): void {
+    if (this.view && frame.type === "heads") return this.server.tellItems(this, frame.rooms);
+    if (this.view && frame.type === "read_mark") {
+      this.server.rooms.get(frame.room)!.mark = frame.seq;
+      setImmediate(() => this.server.tellItems(this, [{ room: frame.room }]));
+    }
     if (this.readyState === 1) setImmediate(() => this.readyState === 1 && this.onmessage?.({ data: JSON.stringify(frame) }));
   }
 }
@@ -125,6 +136,8 @@ export class FakeRoom {
   durability: "durable" | "ephemeral" = "durable";
   log: (Entry & { writer: string; n: number })[] = [];
   next = new Map<string, number>();
+  /** The read mark for views. It begins at the head that the room has when it is first described. */
+  mark: number | undefined;
 
   constructor(
     readonly id: string,
@@ -183,6 +196,11 @@ export class FakeServer {
   /** The users in the frame `blocks` after `welcome`. The empty list stands in for the first counts; with null, the test sends these. */
   blocks: string[] | null = [];
   rates = RATES;
+  hasViews = true;
+  /** Sign-ins are those of a bot, which has no view. */
+  isBot = false;
+  /** Whether the user is a member of a room. */
+  isMember = (_room: string): boolean => true;
   /** The oldest entry that can be read. */
   first = 1;
   /** When each of `heardFrames` came. */
@@ -215,6 +233,37 @@ export class FakeServer {
 
   tellAll(frame: ServerFrame): void {
     for (const socket of this.sockets) socket.tell(frame);
+  }
+
+  /** Sends the items of these rooms, with these counts. The first call for a connection sends its snapshot. */
+  tellItems(socket: FakeSocket, heads: (Pick<Head, "room"> & Partial<Head>)[]): void {
+    const view = socket.view!;
+    const isSnapshot = !view.hasSnapshot;
+    const rooms = this.#described().filter(({ id }) => this.isMember(id));
+    const items: Record<string, unknown> = {};
+    const changed: typeof heads = isSnapshot ? rooms.slice(0, view.rooms).map(({ id }) => ({ room: id })) : heads;
+    for (const { room, ...counts } of changed) {
+      const described = rooms.find(({ id }) => id === room);
+      const { peer, people = described?.visibility === "direct" && peer ? [peer] : undefined, member_count: _, ...item } = described ?? {};
+      for (const profile of people ?? []) items[`users/${profile.id}`] = profile;
+      if (described?.durability === "ephemeral" && counts.unread !== undefined)
+        Object.assign(counts, { read_seq: counts.head! - counts.unread });
+      items[`rooms/${room}`] = described ? { ...item, ...this.#counted(room), ...counts, people: people?.map(({ id }) => id) } : null;
+    }
+    view.hasSnapshot = true;
+    socket.tell({ type: "view", items, ...(isSnapshot && { remove: [""], complete: true }) });
+  }
+
+  /** The counts and the last message of a room's item. */
+  #counted(id: string): Partial<MyRoom> {
+    const room = this.rooms.get(id)!;
+    const read_seq = room.fields.read_seq ?? Math.min(room.mark!, room.head);
+    const shown = room.log.filter(({ from }) => !this.blocks?.includes(from)).map((entry) => this.#shown(entry, ""));
+    const { last } = withNewEntries({ last: null } as ListedRoom, shown);
+    const deleted = new Set(shown.filter(({ kind }) => kind === "deletion").map(({ target }) => target));
+    const left = shown.filter(({ seq }) => !deleted.has(seq));
+    const { unread, mentions } = { ...countUnread(left, read_seq, this.user), ...room.fields };
+    return room.fields.role === null ? { head: 0, read_seq: 0 } : { read_seq, unread, mentions, last: last ?? room.fields.last ?? null };
   }
 
   /** Bob says a text, or somebody sends something else. */
@@ -277,13 +326,23 @@ export class FakeServer {
       const { ids } = JSON.parse(String(init.body)) as { ids: string[] };
       return json({ items: ids.flatMap((one) => this.profiles.get(one) ?? []) });
     }
-    const rooms = [...this.rooms.values()].map((room) => ({
+    const rooms = this.#described();
+    if (path.startsWith("/v1/rooms?")) return json({ items: rooms, next: null });
+    const room = rooms.find((one) => path === `/v1/rooms/${one.id}`);
+    if (room) return json(room);
+    return json({ code: "not_found", detail: `${init.method} ${path}` }, 404);
+  };
+
+  #described(): MyRoom[] {
+    for (const room of this.rooms.values()) room.mark ??= room.head;
+    return [...this.rooms.values()].map((room) => ({
       id: room.id,
       name: "room",
       visibility: "public",
       durability: room.durability,
       history: "all",
       slow_mode_s: 0,
+      member_count: 100,
       created_at: 0,
       created_by: id("bob"),
       role: "member",
@@ -294,11 +353,7 @@ export class FakeServer {
       ...(room.encrypted && { encrypted: true }),
       ...room.fields,
     }));
-    if (path.startsWith("/v1/rooms?")) return json({ items: rooms, next: null });
-    const room = rooms.find((one) => path === `/v1/rooms/${one.id}`);
-    if (room) return json(room);
-    return json({ code: "not_found", detail: `${init.method} ${path}` }, 404);
-  };
+  }
 
   #tokens = 0;
   #devices = new Map<string, string>();
@@ -306,13 +361,21 @@ export class FakeServer {
     const token = `token-${++this.#tokens}`;
     this.good.add(token);
     this.#devices.set(token, this.device);
-    const user = { id: this.user, name: "alice", display_name: "Alice", colour: "#336699", created_at: 0 };
+    const user = {
+      id: this.user,
+      name: "alice",
+      display_name: "Alice",
+      colour: "#336699",
+      created_at: 0,
+      ...(this.isBot && { bot: true }),
+    };
     return { user, device: this.device, access_token: token, expires_at: this.clock.now() + 600_000, refresh_token: `r${token}` };
   }
 
   #identify(socket: FakeSocket, frame: ClientFrame & { type: "identify" }): void {
     if (!this.good.has(frame.token ?? "")) return socket.closed(4101);
     socket.user = this.user;
+    if (frame.view && this.hasViews) socket.view = { rooms: frame.view.rooms ?? 0 };
     socket.tell({
       type: "welcome",
       id: frame.id!,
@@ -325,8 +388,10 @@ export class FakeServer {
       heartbeat_ms: this.heartbeat,
       limits: this.limits,
       rates: this.rates,
+      ...(socket.view && { view: true }),
     });
     if (this.blocks) socket.tell({ type: "blocks", users: this.blocks });
+    if (this.blocks && socket.view) this.tellItems(socket, []);
     for (const [room, { after, open, incarnation }] of Object.entries(frame.resume ?? {})) {
       if (open) this.#open(socket, room, after, incarnation);
     }
@@ -357,6 +422,7 @@ export class FakeServer {
     if (start > from) socket.tell({ type: "gap", room: name, after: from, upto: start });
     const entries = room.log.slice(start).map((entry) => this.#shown(entry, socket.user));
     if (entries.length) socket.tell({ type: "entries", room: name, incarnation: room.incarnation, entries });
+    if (entries.length && socket.view?.hasSnapshot) this.tellItems(socket, [{ room: name }]);
   }
 
   #shown({ writer, n, ...entry }: FakeRoom["log"][number], reader: string): Entry {
@@ -396,6 +462,9 @@ export class FakeServer {
     if (this.hidden(entry.seq)) return;
     for (const socket of this.sockets) {
       if (socket.open.has(room.id)) socket.tell({ type: "entries", room: room.id, incarnation: room.incarnation, entries: [live] });
+      // One item for a burst of entries.
+      if (socket.open.has(room.id) && socket.view?.hasSnapshot)
+        queueMicrotask(() => entry.seq === room.head && this.tellItems(socket, [{ room: room.id }]));
     }
   }
 

@@ -1,4 +1,4 @@
-/** An idle client makes no requests, and still keeps its list of rooms current. */
+/** An idle client without a view makes no requests, and still keeps its list of rooms current. `view.test.ts` has clients with one. */
 import { beforeEach, describe, expect, test, vi } from "vitest";
 import { Rookery, type Body, type Kind, type Platform } from "@rookery/sdk";
 import { id, World, type FakeRoom } from "./fake.js";
@@ -27,6 +27,7 @@ async function pass(): Promise<void> {
 
 beforeEach(async () => {
   world = new World();
+  world.server.isBot = true;
   room = world.server.room("lounge");
   world.server.say(room, "hello");
   world.server.name("bob", "Bob");
@@ -131,17 +132,6 @@ describe("a closed room", () => {
     await world.clock.until(() => listed()?.name === "Garden");
   });
 
-  test("loses its last message when the author's account is erased", async () => {
-    const { body: _, ...last } = (room.fields.last = room.log[0]!);
-    await rookery.loadRooms();
-    world.server.profiles.get(id("bob"))!.disabled = true;
-    world.server.tellAll({ type: "changed", profiles: [id("bob")] });
-    await pass();
-    // The server erases messages after the profile.
-    room.fields.last = { ...last, masked: "erased" };
-    await world.clock.until(() => listed()?.last?.masked === "erased");
-  });
-
   test("without messages is not searched for a last message again after a reconnect", async () => {
     room = world.server.room("empty");
     add("room", { created: true });
@@ -203,16 +193,6 @@ describe("a reconnect", () => {
   });
 });
 
-test.each([
-  [0, 0],
-  [1, 1],
-])("a room that is listed without a last message and with %i unread ones costs %i pages at the start", async (unread, pages) => {
-  room.fields.unread = unread;
-  await world.tab();
-  await pass();
-  expect(world.server.of("history")).toHaveLength(pages);
-});
-
 test("old membership entries in an opened room cause no second `watch`", async () => {
   add("membership", { user: id("bob"), change: "joined" });
   await rookery.loadRooms();
@@ -225,6 +205,7 @@ test("old membership entries in an opened room cause no second `watch`", async (
 describe("a late list", () => {
   test("undoes neither a new name nor a deletion", async () => {
     room.fields.last = room.log[0]!;
+    await rookery.loadRooms();
     const release = hold(LIST);
     await reconnect();
     rename("Garden");
@@ -313,16 +294,6 @@ describe("waking", () => {
     rookery.connection.wake();
     await pass();
   }
-
-  test("loads the list only after a long time", async () => {
-    await world.clock.advance(29 * MINUTE);
-    await wake();
-    expect(requests).toEqual([]);
-    await world.clock.advance(MINUTE);
-    await wake();
-    await wake();
-    expect(requests).toEqual([LIST]);
-  });
 
   test("removes an invitation whose end the server has not announced", async () => {
     room = world.server.room("shed");

@@ -1,4 +1,4 @@
-/** The list of rooms takes the entries of closed rooms from `latest` frames, and requests them only if those don't suffice. */
+/** Without a view, the list of rooms takes the entries of closed rooms from `latest` frames, and requests them only if those don't suffice. */
 import { beforeEach, describe, expect, test } from "vitest";
 import { Connection, Rookery, type Body, type Entry, type Kind, type Platform, type Seq } from "@rookery/sdk";
 import type { Context } from "../src/encryption/context.js";
@@ -21,6 +21,7 @@ async function pass(): Promise<void> {
 
 async function connect(durability: FakeRoom["durability"] = "durable"): Promise<void> {
   world = new World();
+  world.server.isBot = true;
   room = world.server.room("lounge");
   room.durability = durability;
   say("hello");
@@ -54,6 +55,11 @@ async function announce(after: Seq, head = room.head, unread = 0): Promise<void>
 }
 
 beforeEach(() => connect());
+
+test("a client without a view asks older servers for the frames that they send only on request", async () => {
+  await world.tab();
+  expect(world.server.of("identify")).toMatchObject([{ changes: true, drafts: true, receipts: true }]);
+});
 
 test("clients of users and bots ask for the frame, and a bare connection does not", async () => {
   const platform = world.platform();
@@ -163,16 +169,17 @@ describe("a page is requested", () => {
     await pass();
     expect(news).toEqual(["restored"]);
   });
+});
 
-  test.each(["durable", "ephemeral"] as const)("if the head of a %s room goes back", async (durability) => {
-    await connect(durability);
-    say("a", "b");
-    await announce(1);
-    [room.log, room.fields] = [[], { read_seq: 0 }];
-    say("anew");
-    await announce(0, 1, 1);
-    expect([preview(), listed().head, cost().pages]).toEqual(["anew", 1, 1]);
-  });
+test.each(["durable", "ephemeral"] as const)("a %s room is requested if its head goes back", async (durability) => {
+  await connect(durability);
+  say("a", "b");
+  await announce(1);
+  room.log = [];
+  say("anew");
+  room.fields = { read_seq: 0, last: room.log[0]! };
+  await announce(0, 1, 1);
+  expect([preview(), listed().head, cost()]).toEqual(["anew", 1, { pages: 0, requests: 1 }]);
 });
 
 test("a late frame is no restart: no message is told twice", async () => {

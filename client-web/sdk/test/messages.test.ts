@@ -176,28 +176,25 @@ test("a reply in a thread names its first message, and followers hear of new one
   await until(() => last().state === "stored" && messages().length === 2, "the answer");
   expect(room.log.at(-1)).toMatchObject({ kind: "reply", target: seq, body: { text: "answer", thread: true } });
   expect(messages().map(({ thread }) => thread)).toEqual([null, seq]);
-  const threads = [{ room: room.id, root: seq, head: 3 }];
-  const heard = alice.once("threads");
-  world.server.tellAll({ type: "heads", rooms: [], threads });
-  await settle();
-  expect(await heard).toEqual(threads);
+  const [heard, key, thread] = [[] as unknown[], `threads/${room.id}/${seq}`, { room: room.id, root: seq }];
+  alice.on("threads", (heads) => heard.push(...heads));
+  world.server.tellAll({ type: "view", items: { [key]: { room: room.id, root: { seq }, last: { seq: 3 }, read_seq: 2 } } });
+  for (const fields of [{ last: { seq: 4 } }, { read_seq: 4 }]) world.server.tellAll({ type: "view", updates: { [key]: fields } });
+  await until(() => heard.length === 3, "the events");
+  expect(heard).toEqual([
+    { ...thread, head: 3 },
+    { ...thread, head: 4 },
+    { ...thread, read: 4 },
+  ]);
 });
 
 test("a room to which the user was invited becomes one of theirs when they are in it", async () => {
-  const talk = id("talk");
-  let state = "invited";
-  const { fetch } = world.server;
-  world.server.fetch = async (url, init) => {
-    if (!url.endsWith(`/v1/rooms/${talk}`)) return fetch(url, init);
-    const role = state === "joined" ? "member" : null;
-    return new Response(
-      JSON.stringify({ id: talk, visibility: "private", people: [], created_at: 0, created_by: id("bob"), state, role, head: 1 }),
-    );
-  };
+  const { id: talk, fields } = world.server.room("talk");
+  Object.assign(fields, { role: null, state: "invited" });
   const heads = (head: number) => world.server.tellAll({ type: "heads", rooms: [{ room: talk, head, unread: 1 }] });
   heads(1);
   await until(() => alice.room(talk)?.state === "invited", "the invitation");
-  state = "joined";
+  Object.assign(fields, { role: "member", state: "joined" });
   heads(2);
   await until(() => alice.room(talk)?.role === "member", "the membership");
 });

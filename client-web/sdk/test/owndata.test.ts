@@ -60,10 +60,13 @@ test("what a user claims is neither trusted nor from the system", async () => {
 });
 
 test("`trusted` and the system count only once the room is known to belong to a backend", async () => {
-  const { external_id: _, ...ordinary } = alice.room(order.id)!;
-  alice.learnRoom(ordinary);
+  const { fields } = order;
+  const { external_id: _, ...ordinary } = fields;
+  order.fields = ordinary;
+  await alice.loadRooms();
   await say("system", "message", { text: "Paid", trusted: PAID });
   expect([first()?.trusted, first()?.system]).toEqual([undefined, undefined]);
+  order.fields = fields;
   await alice.loadRooms();
   expect(first()).toMatchObject({ trusted: PAID, system: true });
 });

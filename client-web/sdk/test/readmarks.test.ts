@@ -155,9 +155,9 @@ test("a failed message that is sent again has seen no more than before", async (
   expect(world.server.of("send").map(({ seen }) => seen)).toEqual([3, 3]);
 });
 
-test("an open room's count leaves out the items that are done", async () => {
-  alice.setDoneItems(room.id, [3]);
-  expect(alice.room(room.id)?.unread).toBe(2);
+test("an open room's count leaves out the items that are done, also while a mark waits", async () => {
+  world.server.tellAll({ type: "heads", rooms: [{ room: room.id, head: 3, unread: 1 }] });
+  await world.clock.until(() => alice.room(room.id)?.unread === 1, "the count");
   await read(1);
   expect(alice.room(room.id)?.unread).toBe(1);
 });

@@ -37,7 +37,6 @@ beforeEach(async () => {
 });
 
 test("one request loads the marks, and frames only move them forward", async () => {
-  expect(shop.server.of("identify")).toMatchObject([{ changes: true, drafts: true, receipts: true }]);
   expect(shown()).toEqual([bob(1)]);
   for (const seq of [5, 3]) tell(bob(seq));
   await pass();

@@ -31,12 +31,12 @@ async function fetch(url: string, init: RequestInit): Promise<Response> {
   return new Response(JSON.stringify({ items: found.slice(end - 100, end), next: end < found.length ? `${end}` : null, ...counts }));
 }
 
-async function connect(rooms: RoomScope = "recent", totals = TOTALS): Promise<Rookery> {
+async function connect(rooms: RoomScope = "recent"): Promise<Rookery> {
   const rookery = new Rookery({ server: "http://test", client: "sdk", rooms, platform: world.platform({ fetch }) });
   await rookery.signIn("alice", "password");
   await rookery.start();
   await world.clock.until(() => rookery.connection.state === "ready");
-  if (rooms !== "all") world.server.tellAll({ type: "totals", ...totals });
+  if (rooms === "opened") world.server.tellAll({ type: "totals", ...TOTALS });
   await world.clock.advance(1_000);
   return rookery;
 }
@@ -61,7 +61,7 @@ test("invitations and encrypted rooms are listed, however old", async () => {
   expect([rookery.rooms.length, rookery.room(room(200).id)?.state, rookery.room(room(300).id)?.encrypted]).toEqual([102, "invited", true]);
 });
 
-test("messages in rooms that are not loaded are news, and their rooms share a request", async () => {
+test("messages in rooms that are not loaded are news, and their rooms cost no request", async () => {
   const [rookery, rooms, news] = [await connect(), [room(200), room(300)], [] as unknown[]];
   rookery.on("news", ({ entries }) => news.push(...entries.map(({ body }) => body?.["text"])));
   for (const one of rooms) {
@@ -71,17 +71,15 @@ test("messages in rooms that are not loaded are news, and their rooms share a re
   world.server.tellAll({ type: "latest", room: room(200).id, entries: room(200).log.slice(1) });
   world.server.tellAll({ type: "heads", rooms: rooms.map((one) => ({ room: one.id, head: 2, unread: 2 })) });
   await world.clock.until(() => news.length >= 2);
-  expect([news, requests]).toEqual([
-    ["new", "new"],
-    ["/v1/me/rooms", "/v1/me/rooms ids"],
-  ]);
+  expect([news, requests]).toEqual([["new", "new"], ["/v1/me/rooms"]]);
 });
 
-test("the list is loaded again if the connection's first totals differ from it", async () => {
-  const rookery = await connect("recent", { ...TOTALS, unread: 1 });
-  world.server.tellAll({ type: "totals", ...TOTALS, unread: 2 });
-  await world.clock.until(() => rookery.roomTotals.unread === 2);
-  expect(requests).toEqual(["/v1/me/rooms", "/v1/me/rooms"]);
+test("the totals are the view's", async () => {
+  const [rookery, totals] = [await connect(), { rooms: 350, unread_rooms: 3, unread: 9, mentions: 1 }];
+  const changed = rookery.once("rooms");
+  world.server.tellAll({ type: "view", items: { totals } });
+  await changed;
+  expect([rookery.roomTotals, requests]).toEqual([totals, ["/v1/me/rooms"]]);
 });
 
 test("a reconnect updates the older rooms that were loaded, and reports their missed messages", async () => {

@@ -68,6 +68,7 @@ export class Shop extends World {
     if (path === "/v1/sessions/external") this.server.user = id(String(init.body).split(".")[1]!);
     const { user } = this.server;
     const isMember = (room: string) => !!this.#members.get(room)?.includes(user);
+    this.server.isMember = isMember;
     const external = /^\/v1\/external-rooms\/(.*)/.exec(path)?.[1];
     const room = external && id(decodeURIComponent(external));
     const response = await this.server.fetch(room ? `/v1/rooms/${room}` : url, init);

@@ -76,13 +76,12 @@ test.skipIf(isFirefox)("an idle page makes no requests, and still shows the new 
   await link("Barn").waitFor();
   expect(sent).not.toContain("/v1/me/rooms");
 
-  // The notification settings are old by now. The first message refreshes them, and the second does not.
+  // The view keeps the notification settings current, however old they are.
   for (const text of ["Good evening", "Good night"]) {
     await bob.rest.post(yard, { kind: "message", body: { text } });
     await ada.hears(text);
-    await until(() => sent.includes("/v1/me/notifications"), "the request for the settings");
   }
-  expect(sent.filter((one) => one === "/v1/me/notifications")).toHaveLength(1);
+  expect(sent).not.toContain("/v1/me/notifications");
   expect(ada.complaints).toEqual([]);
 });
 

@@ -60,6 +60,9 @@ test("a reply, a mention in a thread, an invitation and a direct message all cou
   await announces("linus: Do you have a minute?");
   await counts(4);
   await linus.rest.post(yard, { kind: "reaction", target: seq, body: { emoji: "👍" } });
+  // Nothing outside the inbox shows a reaction, but the page has it when it has the next message.
+  await linus.rest.post(yard, { kind: "message", body: { text: "Found it" } });
+  await ada.page.getByRole("link", { name: /^Yard/ }).getByText("Found it").waitFor({ state: "attached" });
 });
 
 test("the inbox is worked through by keyboard, and all devices agree on what is done", async () => {

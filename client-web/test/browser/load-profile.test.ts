@@ -17,7 +17,7 @@ const TIMERS_MS = 5_000;
 const MARKER = "/v1/gateway?marker";
 /** The frames whose responses a step waits for. */
 const RESPONSES: Record<string, string> = {
-  identify: "welcome",
+  identify: "view",
   open: "opened",
   send: "ack",
   read: "read_mark",
@@ -114,9 +114,6 @@ test.skipIf(isFirefox)("the web client sends what the load generator's profile l
   await settle();
 
   await step("connect", async () => {
-    // Messages come with profiles, which saves a request if they arrive first. The profile has the more expensive order.
-    const asked = page.waitForRequest("**/v1/users/query");
-    await page.route(/\/timeline\?/, (route) => asked.then(() => route.continue()));
     await page.reload();
     await ada.ready();
     await ada.hears("Good morning");

@@ -206,7 +206,7 @@ test("after an offline start, the inbox, Later and the threads are there, and th
   const [saved, reminded] = [await post(asAda, hall, "The gate's code is 4711", {}), await post(asAda, hall, "Order new ropes", {})];
   await post(asAda, hall, "@grace please sign the log", { users: [asGrace.me] });
   await asGrace.rest.scheduled.create("a1".repeat(16), { type: "reminder", room: hall, target: reminded, at: Date.now() + 3_600_000 });
-  await asGrace.rest.changePreferences({ [`saved.${hall}.${saved}`]: 1, "later.has-items": true });
+  await asGrace.rest.changePreferences({ [`saved.${hall}.${saved}`]: 1 });
   await go(`#/room/${yard}`);
   await grace.hears("Who brings the sails?");
   await go("#/inbox");

@@ -1,6 +1,6 @@
 /** The list of rooms follows the real server without polling. Bob's client never opens a room, unless a test says so. */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { Rookery, type Id, type Kind, type Seq } from "@rookery/sdk";
+import { Rookery, type Id, type Kind, type RoomTotals, type Seq } from "@rookery/sdk";
 import { Server, until, WITHOUT_LIMITS } from "../server.js";
 import { connectUser, fill, PASSWORD } from "../users.js";
 
@@ -13,8 +13,6 @@ let bob: Rookery;
 const clients: Rookery[] = [];
 /** The paths of Bob's requests. */
 const requests: string[] = [];
-/** Added to the durations that Bob's client measures. */
-let skipped = 0;
 
 async function user(name: string): Promise<Rookery> {
   clients.push(await connectUser(server, name));
@@ -28,12 +26,6 @@ beforeAll(async () => {
     server: server.url,
     client: "sdk",
     platform: {
-      clock: {
-        now: () => Date.now() + skipped,
-        wall: Date.now,
-        setTimeout: (run, ms) => setTimeout(run, ms),
-        clearTimeout: (timer) => clearTimeout(timer as number),
-      },
       fetch: (url, init) => (requests.push(new URL(url).pathname), fetch(url, init)),
     },
   });
@@ -71,12 +63,6 @@ async function joined(durability: "durable" | "ephemeral" = "durable"): Promise<
   await bob.rest.join(id);
   await shows(id, { role: "member" });
   return id;
-}
-
-/** Bob returns to the page after this many minutes. */
-function wake(minutes: number): void {
-  skipped += minutes * 60_000;
-  bob.connection.wake();
 }
 
 describe("an invitation", () => {
@@ -194,10 +180,9 @@ describe("a preview", () => {
     unwatch();
   });
 
-  test("of another user is erased on waking after a long time", async () => {
+  test("of another user is erased with the account", async () => {
     const [room] = await previewed(await user("gus"));
     server.admin(["erase-user", "gus", "--yes"]);
-    wake(30);
     await until(() => lastText(room) !== "first", "the erasure");
   });
 });
@@ -231,4 +216,23 @@ describe("a closed conversation", () => {
     const { avatar } = await ada.rest.setAvatar(picture);
     await shows(room, { peer: { display_name: "Ada L.", avatar } });
   });
+});
+
+test("a return to an unchanged state transfers no item, and a change only its own", async () => {
+  const [room, hal] = [await joined(), await user("hal")];
+  await hal.rest.join(room);
+  async function reconnect(): Promise<string[]> {
+    const keys: string[] = [];
+    const off = hal.connection.on("frame", (frame) => frame.type === "view" && keys.push(...Object.keys(frame.items ?? {})));
+    hal.connection.start();
+    await until(() => hal.view.isCurrent, "the snapshot");
+    hal.connection.stop();
+    off();
+    return keys;
+  }
+  await until(() => hal.room(room) && hal.view.get<RoomTotals>("totals")?.rooms === 1, "the room");
+  hal.connection.stop();
+  expect(await reconnect()).toEqual([]);
+  await ada.rest.changeRoom(room, { name: "Garden" });
+  expect([await reconnect(), hal.room(room)?.name]).toEqual([[`rooms/${room}`], "Garden"]);
 });

@@ -1,5 +1,4 @@
 <script lang="ts">
-  import { onMount } from "svelte";
   import { minuteOf, timeOf } from "../lib/notifications/choices.js";
   import { t } from "../lib/settings/language.svelte.js";
   import { notifications } from "../lib/notifications/notifications.svelte.js";
@@ -32,8 +31,6 @@
     findings = [];
     findings = await testNotifications();
   }
-
-  onMount(() => void notifications.refresh(0));
 </script>
 
 <section class="form part" aria-labelledby="{id}-title">

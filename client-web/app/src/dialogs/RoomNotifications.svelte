@@ -1,6 +1,5 @@
 <script lang="ts">
   import type { ListedRoom } from "@rookery/sdk";
-  import { onMount } from "svelte";
   import { LEVELS, levelOf, type Level } from "../lib/notifications/attention.js";
   import { moment, t } from "../lib/settings/language.svelte.js";
   import { notifications } from "../lib/notifications/notifications.svelte.js";
@@ -13,8 +12,6 @@
 
   /** 0 seconds end the pause. */
   const pause = (seconds: number) => notifications.choose(room.id, { muted_until: seconds && Date.now() + seconds * 1000 });
-
-  onMount(() => void notifications.refresh(0));
 </script>
 
 <section class="form part" aria-labelledby="{id}-title">

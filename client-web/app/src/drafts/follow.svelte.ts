@@ -1,5 +1,5 @@
 /** Connects the synchronisation of drafts to the page. The elements keep their drafts in the tab instead. */
-import { isMessage, Refusal, textOf, type Id } from "@rookery/sdk";
+import { isMessage, Refusal, textOf, type Id, type StoredDraft } from "@rookery/sdk";
 import { untrack } from "svelte";
 import { on } from "svelte/events";
 import { chat } from "../lib/chat.svelte.js";
@@ -62,7 +62,13 @@ export function followDrafts(): void {
   $effect(() => {
     const stops = [
       drafts.onwrite((place, isInOtherTab) => untrack(() => sync.changed(place, isInOtherTab))),
-      rookery.connection.on("frame", (frame) => frame.type === "draft" && sync.announced(frame)),
+      rookery.view.on("changed", ({ before, isSnapshot }) => {
+        for (const [key, earlier] of isSnapshot ? [] : (before as ReadonlyMap<string, StoredDraft | undefined>)) {
+          if (!key.startsWith("drafts/")) continue;
+          const { version: _, ...gone } = earlier ?? {};
+          sync.announced(rookery.view.get<StoredDraft>(key) ?? (gone as StoredDraft));
+        }
+      }),
       rookery.connection.on("frame", (frame) => frame.type === "changed" && frame.all && sync.connected()),
       rookery.connection.on("awake", () => sync.wake()),
       on(window, "blur", () => sync.flush()),

@@ -28,11 +28,7 @@ export function awaitRoom(rookery: Rookery, name: string, onfailure: (error: unk
     );
   }
 
-  const { connection } = rookery;
-  const stops = [
-    connection.on("ready", () => later()),
-    connection.on("frame", (frame) => frame.type === "heads" && frame.rooms.length && later()),
-  ];
+  const stops = [rookery.connection.on("ready", () => later()), rookery.on("heads", () => later())];
   request();
   return () => {
     isOver = true;

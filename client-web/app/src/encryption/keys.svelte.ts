@@ -111,11 +111,7 @@ class Keys {
 
   async #showDecrypted(room: Id): Promise<void> {
     chat.messages.doubt(room);
-    await Promise.all([
-      this.decryptPages(room),
-      chat.pins.of(room) && chat.pins.load(room),
-      chat.threads.followed?.some((one) => one.room === room) && chat.threads.load(),
-    ]);
+    await Promise.all([this.decryptPages(room), chat.pins.of(room) && chat.pins.load(room)]);
   }
 
   async #load(): Promise<void> {

@@ -3,6 +3,7 @@
   import { onMount, untrack } from "svelte";
   import { later } from "../later/later.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
+  import { listedInbox } from "../lib/inbox/listed.svelte.js";
   import { inboxStates } from "../lib/inbox/states.svelte.js";
   import { loadForUser, needRooms } from "../lib/rooms/older.svelte.js";
   import { shortcutKey } from "../lib/input/keys.js";
@@ -38,7 +39,7 @@
     reaction: "smile",
     invitation: "invite",
   };
-  const feed = new InboxFeed(chat.rookery, (room, root) => chat.threads.need(room, root));
+  const feed = new InboxFeed(chat.rookery);
   // They are shown only if the server's can't be loaded.
   if (untrack(() => !only)) feed.items = kept.inbox;
   $effect(() => void (only || (kept.inbox = feed.items)));
@@ -50,16 +51,13 @@
   let filter = $state<Filter>(untrack(() => only) ?? "all");
   /** Nothing is shown before all parts are loaded, which changes the order. */
   let isLoaded = $state(false);
-  let visibility = $state<DocumentVisibilityState>();
-  let threadsFailure = $state.raw<unknown>(null);
   /** The reactions that were new stay marked until the inbox closes. */
   const reactionsSeen = Number(preferences.values[REACTIONS_SEEN]) || 0;
-  const lacksReminders = $derived(!only && chat.link.state === "ready" && !chat.me?.external && !later.items && !later.failure);
-  const isWaiting = $derived(!isLoaded || lacksReminders);
+  const isWaiting = $derived(!isLoaded || (chat.link.state === "ready" && !listedInbox.items));
   const showsFeed = $derived(["all", "mention", "reply", "reaction"].includes(filter));
   const showsThreads = $derived(filter === "all" || filter === "thread");
   const showsMentions = $derived(filter === "all" || filter === "mention");
-  const failure = $derived((showsFeed && feed.failure) || (showsThreads && threadsFailure));
+  const failure = $derived(showsFeed && feed.failure);
   const reminders = $derived(
     remindersOf(later.items ?? [], [...inboxStates.items, ...(only ? [] : repeated.all)], marking.finishedReminders),
   );
@@ -79,43 +77,32 @@
 
   needRooms(() => [...feed.items, ...threadDrafts.all, ...reminders.flatMap((one) => [one, one.notice])].map(({ room }) => room));
   $effect(() => {
-    const states = inboxStates.items;
-    if (!only) untrack(() => feed.include(states));
+    const { items } = listedInbox;
+    if (items && !only) untrack(() => feed.include(items));
   });
   // A thread may be on a later page, though one of its items is new.
   $effect(() => {
     const kept = isLoaded && showsThreads ? inboxStates.overrides.keptInThreads : [];
     untrack(() => new Map(kept.map((one) => [`${one.room} ${one.root}`, one])).forEach(({ room, root }) => chat.threads.need(room, root)));
   });
-  const showsCounts = $derived(
-    visibility === "visible" &&
-      showsThreads &&
-      items.some(({ kind, isNew, entry }) => isNew && (kind === "thread" || (!!entry && threadOf(entry) !== null))),
-  );
-  $effect(() => (showsCounts ? chat.threads.showCounts() : undefined));
   const hasMoreItems = $derived(showsFeed && feed.hasMore);
-  const hasMoreThreads = $derived(showsThreads && !!chat.threads.next);
+  const hasMoreThreads = $derived(showsThreads && chat.threads.hasMore);
   const hasMoreRooms = $derived(showsMentions && chat.isBadgePartial);
 
   function more() {
     const { length } = chat.rooms;
     if (hasMoreItems) void feed.loadMore();
-    if (threadsFailure) void loadThreads();
-    else if (hasMoreThreads) chat.threads.loadMore().catch(chat.tellError);
+    if (hasMoreThreads) chat.threads.loadMore().catch(chat.tellError);
     if (hasMoreRooms) loadForUser(() => chat.rooms.length > length).catch(chat.tellError);
   }
 
-  async function loadThreads() {
-    threadsFailure = await chat.threads.load().catch((error: unknown) => error);
-  }
-
   async function load() {
-    await Promise.all([!only && feed.load(), loadThreads()]);
+    if (!only) await feed.load();
     isLoaded = true;
   }
 
   // Each connection may have missed changes. Without a connection, the first attempt shows why nothing is listed.
-  const isConnected = $derived(chat.started && chat.looksConnected);
+  const isConnected = $derived(chat.started && chat.looksConnected && !!listedInbox.items);
   const isUnreachable = $derived(chat.link.state === "waiting" || chat.link.state === "stopped");
   $effect(() => {
     if (isConnected || (isUnreachable && untrack(() => !isLoaded))) void untrack(load);
@@ -131,8 +118,6 @@
   function choose(chosen: Filter) {
     order.reset();
     filter = chosen;
-    // No event says that a reaction is to a message of the user.
-    if (chosen === "reaction") void feed.load();
   }
 
   function hrefOf({ kind, room, seq, entry, target, reminder }: Item): string {
@@ -169,8 +154,6 @@
     return true;
   }
 </script>
-
-<svelte:document bind:visibilityState={visibility} />
 
 <ListView bind:this={list} {title} {items} {hrefOf} onopen={(item) => marking.open(item, items)} {onkey}>
   {#snippet tools()}

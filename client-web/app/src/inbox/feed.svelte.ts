@@ -1,20 +1,10 @@
-/** Loads the mentions, replies and reactions of the inbox page by page, and adds those that arrive. */
-import {
-  isMentioned,
-  isOnlyInThread,
-  mentionsOf,
-  threadOf,
-  type Entry,
-  type Id,
-  type InboxState,
-  type ListedRoom,
-  type Rookery,
-  type Seq,
-} from "@rookery/sdk";
+/** The mentions, replies and reactions of the inbox: those of the view, older pages, and the mentions of everybody, which the view lacks. */
+import { isMentioned, isOnlyInThread, type Entry, type Id, type InboxState, type ListedRoom, type Rookery, type Seq } from "@rookery/sdk";
 import type { FeedItem } from "../lib/inbox/feeditem.js";
-import { isItem } from "../lib/inbox/overrides.js";
+import { LISTED } from "../lib/state/client.js";
 import { messages } from "../lib/state/messages.js";
 import { isBlocked, isErased } from "../lib/state/people.svelte.js";
+import { session } from "../lib/state/session.svelte.js";
 import { isRoomMention, readRoomMentions, searchRoomMentions } from "./roommentions.js";
 
 /** Pages that one call requests while all of them are empty. */
@@ -36,18 +26,14 @@ export class InboxFeed {
   failure = $state.raw<unknown>(null);
   /** The search has failed or is incomplete, so mentions of everybody that were read may be missing. */
   lacksRoomMentions = $state(false);
-  #next = $state<Cursor>();
+  #next = $state<Cursor>(null);
   #nextHits = $state<Cursor>();
   /** From the last call of `include`. */
   #included: FeedItem[] = [];
   /** Loads run one at a time, because they share the cursors. */
   #queue: Promise<void> = Promise.resolve();
 
-  /** `needThread`: loads a followed thread whose replies no frame may have announced. */
-  constructor(
-    private readonly rookery: Rookery,
-    private readonly needThread: (room: Id, root: Seq) => void,
-  ) {}
+  constructor(private readonly rookery: Rookery) {}
 
   /** The items with their messages as they are now, without those that are gone or hidden. */
   get present(): FeedItem[] {
@@ -63,16 +49,19 @@ export class InboxFeed {
   }
 
   get hasMore(): boolean {
-    return !!(this.#next || this.#nextHits || this.failure);
+    return !!(this.#next !== null || this.#nextHits || this.failure);
   }
 
   /** Replaces the items by the first page. Those that arrive meanwhile stay. */
   load(): Promise<void> {
     return this.#run(async (add) => {
       const outdated = new Set(this.items);
-      this.#next = this.#nextHits = undefined;
-      const page = await this.#nextPage();
-      const unread = await this.#unreadRoomMentions(page);
+      // Without a connection, the request says why nothing is listed.
+      const hasView = this.rookery.view.isCurrent;
+      this.#next = hasView && this.rookery.view.under("inbox/").size < LISTED.inbox ? null : undefined;
+      this.#nextHits = undefined;
+      const page = await this.#nextPage(!hasView);
+      const unread = await this.#unreadRoomMentions([...this.#included, ...page]);
       this.items = this.items.filter((item) => !outdated.has(item));
       this.#put(this.#included);
       add([...unread, ...page]);
@@ -83,25 +72,33 @@ export class InboxFeed {
     return this.#next === undefined ? this.load() : this.#run(async (add) => add(await this.#nextPage()));
   }
 
-  /** Adds the items that have a state, which the pages may lack. They stay listed when they lose it. */
-  include(states: readonly InboxState[]): void {
-    this.#included = states.flatMap(({ kind, ...item }) => (kind === "message" ? [] : { ...item, kind }));
-    if (this.#included.length) this.#put(this.#included);
+  /** Adds the items of the view. Messages stay listed when they leave it, but a reaction has been taken back then. */
+  include(items: readonly InboxState[]): void {
+    this.items = this.items.filter((item) => item.kind !== "reaction" || !this.#included.includes(item));
+    this.#included = items.flatMap(({ kind, ...item }) => (kind === "message" ? [] : { ...item, kind }));
+    this.#put(this.#included);
+    for (const item of this.#included) if (item.kind === "reaction" && item.entry.sealed) this.#decrypt(item).catch(() => {});
   }
 
-  /** Adds new mentions until the returned function is called. */
+  /** Unlike messages, reactions are not requested when they are shown. */
+  async #decrypt(item: FeedItem): Promise<void> {
+    const [entry] = await (await this.rookery.encryption()).decryptAgain(item.room, [item.entry]);
+    if (this.#included.includes(item)) this.#put([Object.assign(item, { entry })]);
+  }
+
+  /** Adds new mentions of everybody until the returned function is called. */
   follow(): () => void {
     const { rookery } = this;
     /** The rooms that a frame has named before the list had them as joined. Their entries so far cause no `news`. */
     const joining = new Set<Id>();
     const stops = [
-      rookery.connection.on("frame", (frame) => {
-        if (frame.type === "heads") for (const { room } of frame.rooms) if (!rookery.room(room)?.role) joining.add(room);
+      rookery.on("heads", (heads) => {
+        for (const { room } of heads) if (session.started && !rookery.room(room)?.role) joining.add(room);
       }),
       rookery.on("rooms", (rooms) => {
         for (const room of rooms) if (room.role && joining.delete(room.id)) void this.#catchUp(room);
       }),
-      rookery.on("news", ({ room, entries }) => void this.#add(room, entries)),
+      rookery.on("news", ({ room, entries }) => this.#add(room, entries)),
     ];
     return () => stops.forEach((stop) => stop());
   }
@@ -120,14 +117,15 @@ export class InboxFeed {
     ));
   }
 
-  async #nextPage(): Promise<FeedItem[]> {
+  async #nextPage(lists = true): Promise<FeedItem[]> {
     let listed: FeedItem[] = [];
-    for (let pages = 0; pages < MOST_EMPTY_PAGES && this.#next !== null && !listed.length; pages++) {
+    for (let pages = 0; lists && pages < MOST_EMPTY_PAGES && this.#next !== null && !listed.length; pages++) {
       const { items, next = null } = await this.rookery.rest.inbox(this.#next);
-      [listed, this.#next] = [items, next];
+      // The view has the first page.
+      [listed, this.#next] = [items.filter((item) => !this.#included.some((known) => keyOf(known) === keyOf(item))), next];
     }
     if (this.#nextHits === null) return listed;
-    const known = this.#nextHits ? [...this.items, ...listed] : listed;
+    const known = this.#nextHits ? [...this.items, ...listed] : [...this.#included, ...listed];
     const found = await searchRoomMentions(this.rookery, known, this.#nextHits).catch(() => null);
     [this.#nextHits, this.lacksRoomMentions] = [found?.next ?? null, !found?.complete];
     return [...(found?.items ?? []), ...listed];
@@ -154,29 +152,17 @@ export class InboxFeed {
   async #catchUp({ id, durability, read_seq }: ListedRoom): Promise<void> {
     if (durability !== "durable") return;
     const { entries } = await this.rookery.rest.entries(id, undefined, NEWEST_ENTRIES).catch(() => ({ entries: [] }));
-    const seqs = entries.filter((entry) => entry.seq > read_seq && isItem(entry, this.rookery.me)).map(({ seq }) => seq);
+    const seqs = entries.filter((entry) => entry.seq > read_seq && isRoomMention(entry, this.rookery.me)).map(({ seq }) => seq);
     // The log has them without their edits.
     const mentions = (await this.#messages(id, seqs)).filter(({ masked }) => !masked);
-    for (const root of new Set(mentions.map(threadOf))) if (root !== null) this.needThread(id, root);
-    await this.#add(id, mentions);
+    this.#add(id, mentions);
   }
 
-  async #add(room: Id, entries: readonly Entry[]): Promise<void> {
-    const { me } = this.rookery;
-    const mentions = entries.filter((entry) => mentionsOf(entry).users.includes(me) || isRoomMention(entry, me));
+  #add(room: Id, entries: readonly Entry[]): void {
+    const mentions = entries.filter((entry) => isRoomMention(entry, this.rookery.me));
     if (!mentions.length || this.rookery.room(room)?.durability !== "durable") return;
-    this.#put(mentions.map((entry) => ({ kind: "mention", room, entry })));
-    const replies = mentions.filter((entry) => entry.target !== undefined && threadOf(entry) === null);
-    const targets = await this.#messages(
-      room,
-      replies.map(({ target }) => target!),
-    );
-    this.#put(
-      this.items.flatMap((item) => {
-        const target = replies.includes(item.entry) && targets.find(({ seq, from }) => seq === item.entry.target && from === me);
-        return target ? { ...item, kind: "reply" as const, target } : [];
-      }),
-    );
+    // The view knows better what kind of item it has.
+    this.#put([...mentions.map((entry): FeedItem => ({ kind: "mention", room, entry })), ...this.#included]);
   }
 
   /** After a failure, the next `load` corrects the items. */

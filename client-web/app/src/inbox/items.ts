@@ -102,7 +102,7 @@ export function itemsOf(filter: Filter, sources: Sources): Item[] {
 }
 
 function countsOnlyMentions(room: ListedRoom, { overrides, countFor }: Sources): boolean {
-  const mentions = overrides.mentions(room, overrides.counts(room).mentions);
+  const { mentions } = overrides.counts(room);
   return mentions > 0 && countFor(room) === mentions;
 }
 

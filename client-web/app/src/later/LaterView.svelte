@@ -7,7 +7,6 @@
   import { needRooms } from "../lib/rooms/older.svelte.js";
   import { t } from "../lib/settings/language.svelte.js";
   import { settings } from "../lib/settings/settings.svelte.js";
-  import { reason } from "../lib/errors/reasons.js";
   import Icon from "../parts/Icon.svelte";
   import { words } from "../texts/later.js";
   import ListView from "../views/ListView.svelte";
@@ -100,9 +99,7 @@
     {:else if maySchedule && chat.room(row.room)?.durability === "durable"}{@render menuButton(row, "clock", words.remindMe)}{/if}
   {/snippet}
   {#snippet status()}
-    {#if later.failure}<p>{reason(later.failure)}</p>
-      <button class="button small" type="button" onclick={() => later.load()}>{t.tryAgain}</button>
-    {:else if !later.items && maySchedule}<p>{chat.looksConnected ? t.moment : words.needsConnection}</p>
+    {#if !later.items && maySchedule}<p>{chat.looksConnected ? t.moment : words.needsConnection}</p>
     {:else if !rows.length}<Icon name="clock" size={32} />
       <p>{words.empty}</p>{/if}
   {/snippet}

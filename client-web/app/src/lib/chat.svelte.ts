@@ -198,7 +198,7 @@ export const chat = {
 sending.lastSeen = (room, message) => {
   const root = threadOf(message);
   if (root === null) return readMarkOf(room);
-  const inThread = Math.max(root, unread.threads.lastKnown(room, root)?.read_seq ?? 0);
+  const inThread = Math.max(root, unread.threads.find(room, root)?.read_seq ?? 0);
   return isOnlyInThread(message) ? inThread : Math.min(inThread, readMarkOf(room));
 };
 rookery.on("status", (event) => (status = event.status));

@@ -176,6 +176,8 @@
   // Those who were on the screen stay among them, so that scrolling costs few frames.
   let authors: string[] = [];
   watchUsers(() => {
+    // The list of the offline copy is replaced at the start.
+    if (!chat.started) return [];
     const seen = scroller.rendered.flatMap((line) =>
       line.type === "message" ? authorsOf(line) : line.type === "events" ? line.events.map(({ from }) => from) : [],
     );

@@ -60,10 +60,6 @@
     if (following !== undefined) thread.following = following;
   });
 
-  // In the middle of a long thread, the number of new replies is that of the list of followed threads.
-  const needsCount = $derived(thread.continues && !!thread.following);
-  $effect(() => (needsCount ? chat.threads.showCounts() : undefined));
-
   function follow() {
     chat.threads.follow(room.id, root, !thread.following);
   }

@@ -9,7 +9,16 @@ import { Emitter } from "../runtime/emitter.js";
 import { Pacer } from "./pacer.js";
 import { timeOfDay, type Platform, type Socket } from "../runtime/platform.js";
 import { hasStatus, Refusal } from "../protocol/refusal.js";
-import { SUBPROTOCOL, type ClientFrame, type Goodbye, type Id, type Resume, type ServerFrame, type Welcome } from "../protocol/wire.js";
+import {
+  SUBPROTOCOL,
+  type ClientFrame,
+  type Goodbye,
+  type Id,
+  type Resume,
+  type ServerFrame,
+  type ViewRequest,
+  type Welcome,
+} from "../protocol/wire.js";
 
 /** Longest time from connecting to `welcome`. */
 const CONNECT_MS = 15_000;
@@ -69,6 +78,8 @@ export interface ConnectionOptions {
   totals?: boolean;
   /** Asks for short `latest` frames of large rooms. */
   previews?: boolean | undefined;
+  /** The view to ask for, if any. */
+  view?(): ViewRequest | undefined;
   /** Gets each frame before the listeners do, and passes it on when it is decrypted. */
   receive?(frame: ServerFrame, pass: (frame: ServerFrame) => void): void;
 }
@@ -120,11 +131,6 @@ export class Connection extends Emitter<ConnectionEvents> {
     private readonly options: ConnectionOptions,
   ) {
     super();
-  }
-
-  /** Whether it asks for the news of rooms that are not open. */
-  get followsRooms(): boolean {
-    return !!this.options.latest;
   }
 
   get state(): ConnectionState {
@@ -242,6 +248,7 @@ export class Connection extends Emitter<ConnectionEvents> {
       this.#identified = token;
       const resume = this.options.resume();
       const { client, latest, totals, previews } = this.options;
+      const view = this.options.view?.();
       write(socket, {
         type: "identify",
         id: this.nextId(),
@@ -249,11 +256,9 @@ export class Connection extends Emitter<ConnectionEvents> {
         client,
         resume,
         // Servers of 0.4.0 send the frames `changed`, `draft` and `receipt` only on request, and a cluster has such servers during its update.
-        changes: true,
-        drafts: true,
-        receipts: true,
+        ...(view ? { view } : { changes: true, drafts: true, receipts: true }),
         ...(latest && { latest }),
-        ...(totals && { totals }),
+        ...(totals && !view && { totals }),
         ...(previews && { previews }),
         ...(this.asksForStreams?.() && { streamed: true }),
       });
@@ -279,6 +284,8 @@ export class Connection extends Emitter<ConnectionEvents> {
       return this.emit("unreadable", { error });
     }
     if (frame.type === "goodbye") this.#goodbye = frame;
+    // The cluster is being updated, and this server has no views yet.
+    if (frame.type === "welcome" && !frame.view && this.options.view?.()) return this.#drop(SILENT);
     const awaited = this.#awaited;
     const isResponse = (frame.type === "ack" || frame.type === "refused") && frame.room === awaited?.room && frame.n === awaited.n;
     if (isResponse || (awaited && this.#heardAt >= awaited.until)) this.#awaited = null;

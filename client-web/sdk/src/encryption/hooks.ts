@@ -9,7 +9,7 @@ import type { Pending } from "../sending/pending.js";
 import { Refusal } from "../protocol/refusal.js";
 import type { MyRoom } from "../rest/resources.js";
 import type { Rest } from "../rest/rest.js";
-import type { Body, Entry, Heads, Id, ServerFrame } from "../protocol/wire.js";
+import type { Body, Entry, Heads, Id, ServerFrame, ViewChanges } from "../protocol/wire.js";
 import type { Context } from "./context.js";
 import { Decrypter } from "./decrypter.js";
 import { Encryption, type SignIn } from "./encryption.js";
@@ -45,6 +45,10 @@ export class EncryptionHooks {
   #signIn: SignIn | undefined;
   #scheduler: Scheduler;
   #queues = new Map<Id, QueuedFrame[]>();
+  /** Settles when the queue of a room is empty. */
+  #draining = new Map<Id, Promise<void>>();
+  /** Settles when all `view` frames so far are passed on. */
+  #views: Promise<unknown> | undefined;
   #report: (error: unknown) => void = () => {};
 
   constructor(private readonly context: Context) {
@@ -70,7 +74,16 @@ export class EncryptionHooks {
   /** The frames of an encrypted room stay in order. Other rooms don't wait for them. */
   receive(frame: ServerFrame, pass: QueuedFrame["pass"]): void {
     if (frame.type === "heads") this.#receiveHeads(frame, pass);
+    else if (frame.type === "view") this.#receiveView(frame, pass);
     else this.#receiveIn(("room" in frame && frame.room) || "", frame, pass);
+  }
+
+  /** The item of a room must not overtake its `latest`, and `showRoom` needs the rooms that this device knows as encrypted. */
+  #receiveView(frame: ViewChanges, pass: QueuedFrame["pass"]): void {
+    const isNamed = (room: Id) => `rooms/${room}` in { ...frame.items, ...frame.updates };
+    const decrypted = [...this.#draining].flatMap(([room, done]) => (isNamed(room) ? done : []));
+    const restored = this.context.client.auth.session && this.#current().keys.restored;
+    this.#views = Promise.all([this.#views, restored, ...decrypted]).then(() => pass(frame));
   }
 
   /** Splits the frame, so that the head of a room does not overtake its `latest`. */
@@ -86,7 +99,7 @@ export class EncryptionHooks {
     const entries = entriesIn(frame);
     const queue = this.#queues.get(room);
     if (!queue && entries.length && (this.#signIn?.keys.rooms.has(room) || entries.some(looksEncrypted)))
-      void this.#drain(room, [{ frame, pass }]);
+      this.#draining.set(room, this.#drain(room, [{ frame, pass }]));
     else if (!queue) pass(frame);
     else if (queue.push({ frame, pass }) > QUEUED_FRAMES) {
       queue.length = 0;
@@ -191,10 +204,11 @@ export class EncryptionHooks {
       for (const { frame, pass } of frames) pass(frame);
     }
     this.#queues.delete(room);
+    this.#draining.delete(room);
   }
 
   async #read(part: Answer, room: Id | undefined): Promise<void> {
-    if (part.id && part.visibility) return this.#readRoom(part as MyRoom);
+    if (part.id && part.visibility) return this.showRoom(part as MyRoom);
     const items: TimelineItem[] = [
       part.root,
       part.last,
@@ -212,7 +226,8 @@ export class EncryptionHooks {
       if (item.encryption) for (const field of ["reactions", "original", "edit_seq"] as const) delete item[field];
   }
 
-  #readRoom(room: MyRoom): void {
+  /** Decrypts a room from REST or from the view in place. The list gets the text of its last message later. */
+  showRoom(room: MyRoom): void {
     const { keys, decrypter } = this.#current();
     if (!room.encrypted && !keys.rooms.has(room.id)) return;
     const listed = this.context.client.room(room.id);

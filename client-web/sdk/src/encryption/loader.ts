@@ -15,7 +15,13 @@ export function showsEncryption(value: unknown): boolean {
     entries = changes,
     items = entries,
   } = Object(value) as Partial<Room & Entry & Record<"root" | "changes" | "entries" | "items", unknown[]>>;
-  return !!(encrypted || kind === "commit" || body?.["sealed"] || items?.some(showsEncryption) || (root && showsEncryption(root)));
+  return !!(
+    encrypted ||
+    kind === "commit" ||
+    body?.["sealed"] ||
+    Object.values(items ?? []).some(showsEncryption) ||
+    (root && showsEncryption(root))
+  );
 }
 
 /** The loader as the client's parts see it. */

@@ -38,6 +38,7 @@ export class Scheduler {
       if (context.platform.clock.now() - this.#checkedAt >= WAITING_MS) this.soon();
     });
     connection.on("frame", (frame) => this.#heard(frame));
+    context.client.on("heads", (heads) => heads.some((head) => this.#needsCheck(head)) && this.#plan(undefined, CLOSED_MS));
     connection.on("down", () => {
       for (const { handle } of this.#timers.values()) context.platform.clock.clearTimeout(handle);
       this.#timers.clear();
@@ -53,14 +54,21 @@ export class Scheduler {
     this.#plan(undefined, AGAIN_MS);
   }
 
+  #isEncrypted(room: Id): boolean | undefined {
+    return this.context.client.room(room)?.encrypted || this.known()?.has(room);
+  }
+
+  /** The entries of an open room show by themselves whether its keys change. */
+  #needsCheck({ room, head }: Head): boolean {
+    return !!this.#isEncrypted(room) && !this.context.client.timeline(room).live && head > (this.#unchanged.get(room) ?? -1);
+  }
+
   #heard(frame: ServerFrame): void {
-    const isEncrypted = ({ room }: { room: Id }) => this.context.client.room(room)?.encrypted || this.known()?.has(room);
+    const isEncrypted = ({ room }: { room: Id }) => this.#isEncrypted(room);
     // The server says this also when the user's keys change, and when a device asks for them.
     if (frame.type === "changed" && frame.preferences && this.encryption.account) this.encryption.loadAccount().catch(this.onFailure);
     if (frame.type === "changed" && frame.preferences && this.#hasLeftRooms()) this.soon();
     if (frame.type === "latest" && isEncrypted(frame)) this.#latest(frame);
-    const needsCheck = ({ room, head }: Head) => isEncrypted({ room }) && head > (this.#unchanged.get(room) ?? -1);
-    if (frame.type === "heads" && frame.rooms.some(needsCheck)) this.#plan(undefined, CLOSED_MS);
     if ((frame.type === "opened" || frame.type === "reset" || frame.type === "gap") && isEncrypted(frame)) this.soon(frame.room);
     if (frame.type === "entries" && isEncrypted(frame) && frame.entries.some(changesKeys)) {
       this.#plan(frame.room, PER_PERSON_MS * (this.encryption.room(frame.room)?.people.length || 1));

@@ -132,8 +132,6 @@ export class Timelines extends Emitter<TimelinesEvents> {
 
   heard(frame: ServerFrame): void {
     switch (frame.type) {
-      case "heads":
-        return frame.rooms.forEach(({ room, head }) => this.followHead(room, head));
       case "opened":
       case "gap":
       case "reset":

@@ -168,9 +168,6 @@ export const DEFAULT_LIMITS: Limits = {
   watched_users: 500,
 };
 
-/** Most rooms that one `identify` may resume. */
-export const RESUME_ROOMS = 1000;
-
 /** The position of the client in one room. */
 export interface Resume {
   after: Seq;
@@ -201,6 +198,21 @@ interface Identify {
   previews?: boolean;
   /** Asks for the frames of unfinished messages. */
   streamed?: boolean;
+  view?: ViewRequest | undefined;
+}
+
+/** Which lists a view has: so many rooms, inbox items and followed threads, and the user's own data. */
+export interface ViewRequest {
+  rooms?: number;
+  inbox?: number;
+  threads?: number;
+  drafts?: boolean;
+  later?: boolean;
+  settings?: boolean;
+  /** The client keeps inbox items new by itself. Otherwise `read` finishes the items that its mark passes. */
+  keeps?: boolean;
+  /** The tags of the items that the client has. */
+  known?: string[];
 }
 
 /** Frames of the client. */
@@ -213,17 +225,7 @@ export type ClientFrame =
   | { type: "close"; id: number; room: Id }
   | SendFrame
   | { type: "history"; id: number; room: Id; from?: HistoryFrom; limit?: number }
-  /** Says which lists the client shows. This SDK does not send it. */
-  | {
-      type: "view";
-      rooms?: number;
-      inbox?: number;
-      threads?: number;
-      drafts?: boolean;
-      later?: boolean;
-      settings?: boolean;
-      known?: string[];
-    }
+  | ({ type: "view" } & ViewRequest)
   | { type: "read"; room: Id; seq: Seq }
   | { type: "typing"; room: Id }
   | { type: "watch"; users: Id[] }
@@ -258,6 +260,8 @@ export interface Welcome {
   heartbeat_ms: number;
   limits: Limits;
   rates: Rates;
+  /** The connection has the view that it has asked for. */
+  view?: boolean;
 }
 export interface Opened {
   type: "opened";

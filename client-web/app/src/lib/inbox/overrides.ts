@@ -1,6 +1,6 @@
 /**
  * An inbox item is new if it is after the read mark of its room or thread, unless it has a state of its own. The server's counts leave out
- * what is done. The badges add the items that are kept new before a read mark, and the changes that the counts don't have yet. Functions without side effects.
+ * what is done, and include what is kept new. The badges add the changes that the counts don't have yet. Functions without side effects.
  */
 import {
   isImported,
@@ -112,6 +112,9 @@ export function requestOf({ doneUpto, keep, states = [] }: Change): InboxChange 
   };
 }
 
+const keptIn = (states: readonly ItemState[], upto: Seq): ItemState[] =>
+  states.filter(({ unread, isInRoom, seq }) => unread && isInRoom && seq <= upto);
+
 /** The states that the server has reported, with the changes that it has not confirmed. */
 export class Overrides {
   readonly #rooms = new Map<Id, Map<Seq, ItemState>>();
@@ -170,7 +173,7 @@ export class Overrides {
     );
   }
 
-  /** The counts after a room's read mark, as they will be when the server has all changes. */
+  /** The counts of a room, as they will be when the server has all changes. */
   counts(room: Baseline["room"] & { id: Id }): Pick<ListedRoom, "unread" | "mentions"> {
     const { id, head, read_seq } = room;
     const baseline = this.baselines.get(id);
@@ -178,19 +181,18 @@ export class Overrides {
     const { room: counted, states } = isCurrent ? baseline : { room, states: this.confirmedIn(id) };
     const span = this.#spans.get(id);
     const most = span && span.after <= read_seq ? head - span.upto : Infinity;
-    const count = (before: number, fits: (state: ItemState) => boolean): number =>
-      Math.max(0, Math.min(most, before - this.#moreDone(id, states, (state) => state.isInRoom && state.seq > read_seq && fits(state))));
+    const count = (before: number, fits: (state: ItemState) => boolean): number => {
+      const kept = (all: readonly ItemState[]): number => keptIn(all, read_seq).filter(fits).length;
+      const done = this.#moreDone(id, states, (state) => state.isInRoom && state.seq > read_seq && fits(state));
+      // A count may lack the kept items: that of an old room, and any while a read mark waits.
+      return Math.max(0, Math.min(most, before - kept(states) - done)) + kept(this.in(id));
+    };
     return { unread: count(counted.unread, () => true), mentions: count(counted.mentions ?? 0, ({ isMention }) => isMention) };
   }
 
-  /** Adds the kept items to `counted`, the number of a room's messages after its read mark, or after the earlier `mark` of "Mark unread". */
-  unread({ id, read_seq }: Pick<ListedRoom, "id" | "read_seq">, counted: number, mark = read_seq): number {
-    return counted + this.#kept(id, Math.min(mark, read_seq)).length;
-  }
-
-  /** Adds the kept mentions to `counted`, the number of mentions after a room's read mark. */
-  mentions({ id, read_seq }: Pick<ListedRoom, "id" | "read_seq">, counted: number): number {
-    return counted + this.#kept(id, read_seq).filter(({ isMention }) => isMention).length;
+  /** The new items that a room shows, up to a position. */
+  kept(room: Id, upto: Seq): ItemState[] {
+    return keptIn(this.in(room), upto);
   }
 
   /** A thread with the `unread` that it will have when the server has all changes. */
@@ -212,11 +214,6 @@ export class Overrides {
       ...this.keptInThreads.map(({ room, root }) => ({ room, seq: root })),
     ];
     return [...new Map(all.map((thread) => [keyOf(thread), thread])).values()];
-  }
-
-  /** The new items that a room shows, up to a position. */
-  #kept(room: Id, upto: Seq): ItemState[] {
-    return this.in(room).filter(({ unread, isInRoom, seq }) => unread && isInRoom && seq <= upto);
   }
 
   /** How many more of the fitting items are done now than in `before`. */

@@ -5,6 +5,7 @@
 import type { Entry, Id, InboxState, Seq } from "@rookery/sdk";
 import { chat } from "../chat.svelte.js";
 import { isBlocked } from "../state/people.svelte.js";
+import { onView } from "../state/view.js";
 import { account, UNSENT } from "../storage/account.js";
 import { Lane } from "../storage/queue.svelte.js";
 import { NOTHING_SHOWN, type Shown } from "../timeline/past.js";
@@ -21,6 +22,7 @@ import {
   type ItemState,
   type Range,
 } from "./overrides.js";
+import { listedInbox, overridesMark, type ListedItem } from "./listed.svelte.js";
 import { messagesIn } from "./spans.js";
 
 const COPY = "inbox-states";
@@ -42,17 +44,18 @@ function read<T>(name: string): T[] {
 }
 
 class InboxStates {
-  /** The items that the server has reported on this page, with their messages. */
-  items = $state.raw<readonly InboxState[]>([]);
+  /** The view's items that have a state, with their messages. */
+  readonly items: readonly InboxState[] = $derived(listedInbox.items?.filter(overridesMark) ?? []);
   /**
    * The items that this page has shown or knows to be ticked off. The server does not know what was only shown, so each `keep`
    * names them.
    */
   readonly #done = new Map<string, ItemState>();
   #isLoaded = false;
+  /** The rooms whose items the view has changed since the last request began. */
+  readonly #viewed = new Set<Id>();
   readonly #lane = new Lane<Queued>("inbox", {
     send: ([change]) => this.#send(change),
-    load: () => this.#load(),
     isReported: ({ isExplicit }) => !!isExplicit,
   });
   /** For the rooms whose changes wait, or were just confirmed. The timer ends the baseline. */
@@ -64,18 +67,22 @@ class InboxStates {
 
   /** Keeps the states the same as the server's. */
   begin(): void {
-    const { rookery } = chat;
     this.#lane.onchange(() => this.#show());
     account.onenter(() => {
       this.#lane.add(read(EARLIER_CHANGES));
       account.set(EARLIER_CHANGES, null);
     });
     account.onchange((name) => void (name === COPY && this.#show()));
-    rookery.on("state", () => void this.refresh());
-    rookery.on("preferences", () => void this.refresh());
-    rookery.timelines.on("entries", ({ room, entries }) => this.#heard(room, entries));
-    rookery.connection.on("frame", (frame) => void (frame.type === "latest" && this.#heard(frame.room, frame.entries)));
-    void this.refresh();
+    onView<ListedItem>("inbox/", (items, changed, isSnapshot) => {
+      const rooms = new Set(changed.map((key) => key.split("/")[0]!));
+      for (const room of rooms) this.#viewed.add(room);
+      const states = [...items.values()].filter((item) => rooms.has(item.room) && overridesMark(item));
+      this.#confirm(states, isSnapshot ? undefined : rooms);
+      if (this.#isLoaded) return;
+      this.#isLoaded = true;
+      // Messages may have come on the screen before their states were known.
+      for (const state of [...this.#done.values()]) if (this.overrides.get(state.room, state.seq)?.unread) this.set(state.room, [state]);
+    });
   }
 
   /** Makes items done or new. `isExplicit`: the user has ticked them off, or undone that. */
@@ -169,11 +176,6 @@ class InboxStates {
     };
   }
 
-  /** Requests the states again. Settles when they have arrived, or can't be loaded now. */
-  refresh(): Promise<void> {
-    return this.#lane.reload();
-  }
-
   #change(change: Queued): void {
     if (chat.room(change.room)?.durability !== "ephemeral") this.#lane.add([change]);
   }
@@ -182,8 +184,7 @@ class InboxStates {
     const before = this.overrides;
     const { changes } = this.#lane;
     this.#keepBaselines(new Set(changes.map(({ room }) => room)), before);
-    const now = (chat.overrides = new Overrides(read(COPY), changes, new Map(this.#baselines)));
-    for (const room of new Set([...before.all, ...now.all, ...changes].map(({ room }) => room))) this.#followDone(room, before, now);
+    chat.overrides = new Overrides(read(COPY), changes, new Map(this.#baselines));
   }
 
   #keepBaselines(changed: ReadonlySet<Id>, before: Overrides): void {
@@ -203,64 +204,29 @@ class InboxStates {
     }
   }
 
-  /** Tells the SDK and the threads which items the server has begun or ceased to leave out of its counts. */
-  #followDone(room: Id, before: Overrides, now: Overrides): void {
-    const doneIn = (overrides: Overrides) => overrides.confirmedIn(room).filter(({ unread }) => !unread);
-    const [was, is] = [doneIn(before), doneIn(now)];
-    const without = (all: ItemState[], others: ItemState[]) => all.filter(({ seq }) => !others.some((other) => other.seq === seq));
-    const [ticked, revived] = [without(is, was), without(was, is)];
-    if (!ticked.length && !revived.length) return;
-    chat.rookery.setDoneItems(
-      room,
-      is.map(({ seq }) => seq),
-    );
-    for (const { root, seq } of ticked) if (root !== null) chat.threads.recount(room, root, seq, -1);
-    for (const { root, seq } of revived) if (root !== null) chat.threads.recount(room, root, seq, 1);
-  }
-
-  /** The server announces no change of the states when a message is deleted or edited. */
-  #heard(room: Id, entries: readonly Entry[]): void {
-    if (entries.some(({ kind, target = 0 }) => (kind === "deletion" || kind === "edit") && this.overrides.get(room, target)))
-      void this.refresh();
-  }
-
   async #send(change: Change): Promise<void> {
     const { room, span } = change;
     const seqs = span ? await messagesIn(chat.rookery, room, span) : [];
     const requests = span ? [] : [requestOf(change)];
     for (let at = 0; at < seqs.length; at += AT_ONCE) requests.push({ [span!.unread ? "unread" : "done"]: seqs.slice(at, at + AT_ONCE) });
-    for (const request of requests) this.#confirm((await chat.rookery.rest.changeInbox(room, request)).items, room);
+    for (const request of requests) {
+      this.#viewed.delete(room);
+      const { items } = await chat.rookery.rest.changeInbox(room, request);
+      // The view may follow the response. If it has been faster, it may be newer.
+      if (!this.#viewed.has(room)) this.#confirm(items, new Set([room]));
+    }
   }
 
-  async #load(): Promise<void> {
-    const items = await chat.messages.loading(async (learn) => {
-      const all = await requestAll();
-      for (const { room, entry, target } of all) learn(room, [entry, target]);
-      return all;
-    });
-    this.#confirm(items);
-    if (this.#isLoaded) return;
-    this.#isLoaded = true;
-    // Messages may have come on the screen before their states were known.
-    for (const state of [...this.#done.values()]) if (this.overrides.get(state.room, state.seq)?.unread) this.set(state.room, [state]);
-  }
-
-  /** Replaces the states of one room, or all. */
-  #confirm(items: readonly InboxState[], room?: Id): void {
-    const isOther = (one: { room: Id }): boolean => room !== undefined && one.room !== room;
-    const states = [...read<ItemState>(COPY).filter(isOther), ...items.map((item) => stateOf(item.room, item.entry, me(), item.unread))];
+  /** Replaces the states of some rooms, or all. */
+  #confirm(items: readonly InboxState[], rooms?: ReadonlySet<Id>): void {
+    const others = read<ItemState>(COPY).filter(({ room }) => rooms && !rooms.has(room));
+    const states = [...others, ...items.map((item) => stateOf(item.room, item.entry, me(), item.unread))];
     account.set(COPY, states.length ? states : null);
-    this.items = [...this.items.filter(isOther), ...items];
     this.#show();
   }
 }
 
 const me = (): Id => chat.me?.id ?? "";
-
-async function requestAll(cursor?: string): Promise<InboxState[]> {
-  const { items, next } = await chat.rookery.rest.inboxStates(cursor);
-  return next ? [...items, ...(await requestAll(next))] : items;
-}
 
 /** Marked as pure, so that the element's build leaves it out. */
 export const inboxStates = /* @__PURE__ */ new InboxStates();

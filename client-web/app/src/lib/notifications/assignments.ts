@@ -1,14 +1,15 @@
 /** Finds the messages that wait for an agent who has just been assigned. They are older than the membership, so they are no `news`. */
 import { bodyOf, isMessage, type Entry, type Id, type MyRoom, type Rookery } from "@rookery/sdk";
 import { isSystemIn } from "../people/profiles.js";
+import { session } from "../state/session.svelte.js";
 
 /** The newest entries of the room, among which the assignment and the messages are searched. */
 const ENTRIES = 50;
 
 export function watchAssignments(rookery: Rookery, onWaiting: (room: Id, messages: Entry[]) => void): void {
   const announced = new Set<Id>();
-  rookery.connection.on("frame", (frame) => {
-    if (frame.type === "heads") for (const { room, unread } of frame.rooms) if (unread && !rookery.room(room)) announced.add(room);
+  rookery.on("heads", (heads) => {
+    for (const { room, unread } of heads) if (session.started && unread && !rookery.room(room)) announced.add(room);
   });
   // The SDK adds each announced room to the list.
   rookery.on("rooms", () => {

@@ -1,43 +1,29 @@
 /** What the user wants to be notified of. The server has it for all devices, and this browser a copy. */
-import { Refusal, type Id, type Millis, type QuietDays, type Seq } from "@rookery/sdk";
+import type { Id, Millis, NotificationSettings, QuietDays, Seq } from "@rookery/sdk";
 import { rookery } from "../state/client.js";
+import { onView } from "../state/view.js";
 import { account, UNSENT } from "../storage/account.js";
 import { isMuted, isQuiet, isQuietDay, type QuietHours, type RoomChoice } from "./attention.js";
 import { deviceZone } from "../time/zone.js";
 import { ALL_ROOMS, DEFAULT_CHOICE, merge, roomSettingsFor, settingsFor, type Choices } from "./choices.js";
 import { clock } from "../time/clock.svelte.js";
 import { subscribe, unsubscribe } from "./push.js";
-import { steadyNow } from "../time/steady.js";
 import { Lane } from "../storage/queue.svelte.js";
 import { browser, workerRegistration } from "../storage/storage.js";
 
 const CHOICES = `${UNSENT}notifications`;
 /** Whether this browser shows notifications; missing if nobody has been asked. */
 const ON = "notify";
-/** An announcement can be lost, so choices of this age are requested before they are used. */
-const FRESH_MS = 300_000;
-/** The page checks at this interval whether the clocks have changed, and whether it has a failed request to repeat. */
-const RESEND_EVERY_MS = 300_000;
-/** Longest time for which a notification waits for the choices. */
-const PATIENCE_MS = 3_000;
+/** The page checks at this interval whether the clocks have changed. */
+const CLOCK_CHECK_MS = 300_000;
 
 const NO_CHOICES: Choices = { quiet: { from: 0, until: 0 }, show_text: null, rooms: {}, utc_offset: null, unsent: [], is_old: false };
 
 const utcOffset = (): number => -new Date().getTimezoneOffset();
-/** Whether the server would refuse the same request again. */
-const isFinal = (error: unknown): boolean => error instanceof Refusal && [400, 403, 422].includes(error.status);
 
 class Notifications {
   #stored = $state.raw(NO_CHOICES);
   #on = $state(browser.get(ON));
-  /** Exchanges with the server follow one another. */
-  #syncing: Promise<void> = Promise.resolve();
-  /** When the last exchange began, and the UTC offset at that time. */
-  #syncedAt = -Infinity;
-  #syncedOffset = utcOffset();
-  #hasFailed = false;
-  /** Whether an exchange waits for the running one. It also covers all later reasons for an exchange. */
-  #isQueued = false;
   #subscribing: Promise<void> = Promise.resolve();
   /** The rooms whose choices the server does not have yet, and `ALL_ROOMS`. The server refuses those of a room that the user has left. */
   readonly #lane = new Lane<Id>("notifications", { send: ([what]) => this.#send(what) });
@@ -54,31 +40,14 @@ class Notifications {
 
   /** Keeps the choices the same as the server's, and the subscription for Web Push alive. */
   begin(): void {
-    const start = () => {
-      this.#sync();
-      if (this.on) this.subscribe();
-    };
-    let hasStarted = rookery.connection.state === "ready";
-    if (hasStarted) start();
-    rookery.on("state", ({ state }) => {
-      if (state !== "ready") return;
-      if (!hasStarted) start();
-      else void this.refresh();
-      hasStarted = true;
+    let isSubscribed = false;
+    onView("settings/", (_, changed, isSnapshot) => {
+      if (isSnapshot || changed.some((key) => !key.startsWith("preferences/"))) this.#takeOver();
+      if (!isSubscribed && this.on) this.subscribe();
+      isSubscribed = true;
     });
-    // Another device may have muted a room, set quiet hours, or begun or ended a pause.
-    rookery.on("preferences", () => this.#sync());
-    rookery.connection.on("awake", () => void this.refresh());
-    setInterval(() => {
-      // The server needs the new offset for the quiet hours when the clocks change.
-      if (this.#hasFailed || this.#syncedOffset !== utcOffset()) this.#sync();
-    }, RESEND_EVERY_MS);
-  }
-
-  /** Requests the choices if they are older than `age` milliseconds. Resolves when they are loaded, or after a short wait. */
-  async refresh(age = FRESH_MS): Promise<void> {
-    if (steadyNow() - this.#syncedAt >= age) this.#sync();
-    await Promise.race([this.#syncing, new Promise((resolve) => setTimeout(resolve, PATIENCE_MS))]);
+    // The server needs the new offset for the quiet hours when the clocks change.
+    setInterval(() => this.#stored.utc_offset !== utcOffset() && this.#takeOver(), CLOCK_CHECK_MS);
   }
 
   /** Whether this browser shows notifications. It may not allow that any more. */
@@ -178,52 +147,27 @@ class Notifications {
     account.set(CHOICES, this.#stored);
   }
 
-  #sync(): void {
-    if (rookery.connection.state !== "ready") return;
-    [this.#syncedAt, this.#syncedOffset, this.#hasFailed] = [steadyNow(), utcOffset(), false];
-    if (this.#isQueued) return;
-    this.#isQueued = true;
-    this.#syncing = this.#syncing
-      .then(() => {
-        this.#isQueued = false;
-        return this.#exchange();
-      })
-      .catch((error: unknown) => {
-        this.#hasFailed = !isFinal(error);
-      });
-  }
-
-  /** Takes over what the server has, and queues what it lacks. */
-  async #exchange(): Promise<void> {
-    let known: Choices;
-    let theirs;
-    do {
-      known = this.#stored;
-      theirs = await rookery.rest.notifications();
-      // The user has changed something meanwhile: the answer may be from before that.
-    } while (known !== this.#stored);
+  /** Takes over what the view has, and queues what the server lacks. */
+  #takeOver(): void {
+    const { view } = rookery;
+    const theirs = view.isCurrent && view.get<NotificationSettings>("settings/notifications");
+    if (!theirs) return;
+    const rooms = [...view.under<NotificationSettings["rooms"][number]>("settings/rooms/").values()];
     const waiting = this.#lane.changes;
-    const merged = merge({ ...known, unsent: [...known.unsent, ...waiting] }, theirs, utcOffset());
+    const merged = merge({ ...this.#stored, unsent: [...this.#stored.unsent, ...waiting] }, { ...theirs, rooms }, utcOffset());
+    this.#change({ ...merged, unsent: [] });
     this.#lane.add(
       merged.unsent.filter((what) => !waiting.includes(what)),
       String,
     );
-    this.#change({ ...merged, unsent: [] });
   }
 
-  /** In turn with the exchanges, so that the response of none is older than a choice that has left the queue. */
-  #send(what: Id): Promise<unknown> {
-    const sent = this.#syncing.then(async () => {
-      if (what !== ALL_ROOMS) return rookery.rest.setRoomNotifications(what, roomSettingsFor(this.#stored, what));
-      // The request replaces the settings that the user has not chosen here, too.
-      if (this.#stored.show_text === null) await this.#exchange();
-      return rookery.rest.setNotifications(settingsFor(this.#stored, utcOffset(), deviceZone()));
-    });
-    this.#syncing = sent.then(
-      () => {},
-      () => {},
-    );
-    return sent;
+  async #send(what: Id): Promise<unknown> {
+    const { rest } = rookery;
+    if (what !== ALL_ROOMS) return rest.setRoomNotifications(what, roomSettingsFor(this.#stored, what));
+    // The request replaces the settings that the user has not chosen here, too, and the first snapshot may not have arrived.
+    const show_text = this.#stored.show_text ?? (await rest.notifications()).show_text;
+    return rest.setNotifications(settingsFor({ ...this.#stored, show_text }, utcOffset(), deviceZone()));
   }
 }
 

@@ -80,7 +80,6 @@ class Notifier {
         if (read !== undefined) this.#closeRead();
       }
     });
-    chat.threads.onreply = (room, root, seq) => void this.#notifyFollower(room, root, seq);
     $effect(() => {
       void chat.overrides;
       untrack(() => this.#closeRead());
@@ -102,7 +101,6 @@ class Notifier {
   }
 
   async #notify(id: Id, entries: readonly Entry[]): Promise<void> {
-    await notifications.refresh();
     const room = chat.rookery.room(id);
     const now = Date.now();
     const isFollowed = (one: Entry) => !!chat.threads.find(id, threadOf(one) ?? 0);
@@ -123,14 +121,14 @@ class Notifier {
 
   /** For the replies that `news` has not reported, such as the first one to a message of the user. */
   async #notifyFollower(id: Id, root: Seq, seq: Seq): Promise<void> {
-    await Promise.all([notifications.refresh(), chat.rookery.includeRooms([id]).catch(() => {})]);
+    await chat.rookery.includeRooms([id]).catch(() => {});
     const room = chat.rookery.room(id);
     if (!room || notifications.isMuted(id) || isSilent(Date.now())) return;
     await grace();
     if ((this.#reported.get(`${id} ${root}`) ?? 0) >= seq || !isUnread(id, seq, root)) return;
-    // The user's own reply may be after their read mark, but is not unread.
+    // The reply of the user or of a blocked user may be after the read mark, but is not unread.
     const thread = chat.threads.find(id, root);
-    if (thread?.last.seq === seq && thread.last.from === chat.rookery.me) return;
+    if (thread && (!thread.unread || (thread.last.seq === seq && thread.last.from === chat.rookery.me))) return;
     if (!isAnnouncing(id, root)) announcements.add({ room: id });
     if (!this.#alert()) return;
     const page = await chat.rookery.rest.entries(id, { after: seq - 1 }, 1).catch(() => null);

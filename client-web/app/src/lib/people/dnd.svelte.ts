@@ -99,10 +99,7 @@ export function followPause(): void {
       if (wait === null) isUnsettled = false;
       else timer = setTimeout(() => void settle(), Math.min(wait, LONGEST_WAIT_MS));
     }
-    untrack(() => {
-      void settle();
-      if (end && !notifications.pausedUntil) void notifications.refresh(0);
-    });
+    untrack(() => void settle());
     return () => {
       isCurrent = false;
       clearTimeout(timer);

@@ -89,9 +89,8 @@ async function markRead(rooms: readonly ListedRoom[], notice = words.markedRead,
 export const markRoomRead = (room: ListedRoom, notice?: string, keepsMark = false): Promise<void> =>
   markRead([room], notice, keepsMark).catch(chat.tellError);
 
-/** One request finds the rooms with kept items, so that the others need none. */
 async function markManyRead(rooms: () => readonly ListedRoom[], notice?: string): Promise<void> {
-  await Promise.all([chat.isOffline || loadUnread(), inboxStates.refresh()]);
+  if (!chat.isOffline) await loadUnread();
   await markRead(rooms(), notice);
 }
 

@@ -8,6 +8,7 @@ import { Lane } from "../storage/queue.svelte.js";
 
 type Values = Record<string, unknown>;
 
+const ITEMS = "settings/preferences/";
 const COPY = "preferences";
 /** Where releases up to 0.4 have stored the waiting changes. */
 const EARLIER_CHANGES = `${UNSENT}preferences`;
@@ -22,9 +23,8 @@ class Preferences {
   #rookery: Rookery | null = null;
   /** A change that the server refuses is undone. */
   readonly #lane = new Lane<[name: string, value: unknown]>("preferences", {
-    send: async (changes) => this.#confirm(await this.#rookery!.rest.changePreferences(Object.fromEntries(changes))),
+    send: (changes) => this.#send(changes),
     atOnce: AT_ONCE,
-    load: async () => this.#confirm(await this.#rookery!.rest.preferences()),
     isReported: () => true,
   });
 
@@ -40,8 +40,12 @@ class Preferences {
   /** Keeps them the same as the server's. */
   begin(rookery: Rookery): void {
     this.#rookery = rookery;
-    rookery.on("state", () => void this.#lane.reload());
-    rookery.on("preferences", () => void this.#lane.reload());
+    rookery.view.on("changed", ({ before, isSnapshot }) => {
+      const names = [...before.keys()].flatMap((key) => (key.startsWith(ITEMS) ? key.slice(ITEMS.length) : []));
+      const values = rookery.view.under(ITEMS);
+      if (isSnapshot) this.#store(Object.fromEntries(values));
+      else if (names.length) this.#store({ ...read(COPY), ...Object.fromEntries(names.map((name) => [name, values.get(name)])) });
+    });
   }
 
   /** Null removes a value. */
@@ -49,8 +53,17 @@ class Preferences {
     this.#lane.add(Object.entries(changes), ([name]) => name);
   }
 
-  #confirm({ values }: { values: Values }): void {
-    account.set(COPY, values);
+  /** The view may follow the response, so the copy takes the changes over. If the view has changed a value meanwhile, it decides. */
+  async #send(changes: [name: string, value: unknown][]): Promise<void> {
+    const { rest, view } = this.#rookery!;
+    const before = view.under(ITEMS);
+    await rest.changePreferences(Object.fromEntries(changes));
+    const unseen = changes.filter(([name]) => view.get(ITEMS + name) === before.get(name));
+    this.#store({ ...read(COPY), ...Object.fromEntries(unseen) });
+  }
+
+  #store(values: Values): void {
+    account.set(COPY, Object.fromEntries(Object.entries(values).filter(([, value]) => value != null)));
     this.#show();
   }
 

@@ -1,14 +1,18 @@
 /** The page's one client of the SDK. */
-import { Rookery, type RookeryOptions } from "@rookery/sdk";
+import type { RookeryOptions } from "@rookery/sdk";
 import { host, isEmbedded, isInbox } from "../page/host.js";
 import { server } from "../page/place.js";
 import { loadShell } from "../page/shell.js";
+import { ReturningClient } from "./returning.js";
 
 /** Set by `chat`, which knows what the user has read. */
 export const sending: Pick<RookeryOptions, "lastSeen"> = {};
 const lastSeen: RookeryOptions["lastSeen"] = (room, message) => sending.lastSeen?.(room, message);
 
-export const rookery = new Rookery(
+/** How many inbox items and threads the view begins with. Further ones come from REST. */
+export const LISTED = { inbox: 50, threads: 100 };
+
+export const rookery = new ReturningClient(
   isEmbedded
     ? { server, rooms: isInbox ? "recent" : "opened", token: () => host.token(), lastSeen }
     : {
@@ -17,6 +21,7 @@ export const rookery = new Rookery(
         previews: true,
         deviceLabel: deviceLabel(),
         spread: true,
+        view: { ...LISTED, drafts: true, later: true, settings: true, keeps: true },
         lastSeen,
         encryption: async () => (await loadShell()).loadEncryption(),
         resolveGroups: async (message, names) => (await loadShell()).expandGroups(message, names),

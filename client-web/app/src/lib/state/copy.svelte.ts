@@ -2,7 +2,7 @@
 import type { Id, OwnProfile } from "@rookery/sdk";
 import { settings } from "../settings/settings.svelte.js";
 import { writeCopy, type Copy } from "../storage/cache.js";
-import { listsToStore, MOST_KEPT, type Lists } from "../storage/lists.js";
+import { listsToStore, MOST_KEPT, viewToStore, type Lists } from "../storage/lists.js";
 import { RoomLog } from "../timeline/log.svelte.js";
 import { rookery } from "./client.js";
 import { kept } from "./kept.svelte.js";
@@ -24,6 +24,7 @@ let timer: ReturnType<typeof setTimeout> | undefined;
 /** Writes the copy after each change of what it has. */
 export function keepCopy(): void {
   rookery.on("rooms", copyLater);
+  rookery.view.on("changed", copyLater);
   rookery.on("timeline", copyLater);
   $effect.root(() => {
     $effect(() => {
@@ -42,6 +43,7 @@ function copyLater(): void {
 }
 
 export function restore(copy: Copy): void {
+  if (copy.view) rookery.view.state = copy.view;
   roomList.rooms = copy.rooms;
   showWaitingReads();
   for (const profile of copy.profiles) profiles.set(profile.id, profile);
@@ -83,5 +85,6 @@ function copyFor(me: OwnProfile): Copy {
     ...rooms.flatMap((room) => [room.peer?.id, room.last?.from]),
     ...[...listed, ...pasts.flatMap(([, past]) => past.entries)].map((entry) => entry?.from),
   ]);
-  return { me, rooms, logs: pasts, lists, profiles: [...users].flatMap((user) => (user && profiles.get(user)) || []) };
+  const view = viewToStore(rookery.view.state, (id) => roomList.room(id));
+  return { me, rooms, logs: pasts, lists, view, profiles: [...users].flatMap((user) => (user && profiles.get(user)) || []) };
 }

@@ -27,10 +27,10 @@ rookery.on("state", ({ state }) => void (state === "ready" && messages.doubt()))
 rookery.on("skipped", ({ room }) => messages.doubt(room));
 rookery.on("reset", ({ room }) => messages.reset(room));
 rookery.timelines.on("entries", ({ room, entries }) => messages.heard(room, entries));
-rookery.connection.on("frame", (frame) => {
-  if (frame.type === "latest") messages.heard(frame.room, frame.entries, true);
+rookery.connection.on("frame", (frame) => void (frame.type === "latest" && messages.heard(frame.room, frame.entries, true)));
+rookery.on("heads", (heads) => {
   // The `latest` frame before it may be missing.
-  if (frame.type === "heads") for (const { room, head } of frame.rooms) if (!rookery.timelines.isOpen(room)) messages.reached(room, head);
+  for (const { room, head } of heads) if (!rookery.timelines.isOpen(room)) messages.reached(room, head);
 });
 // The inbox and the list of threads show these.
 rookery.on("news", ({ room, entries }) => {

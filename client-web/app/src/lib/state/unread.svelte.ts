@@ -51,16 +51,22 @@ class Unread {
 
   unreadOf(room: ListedRoom): number {
     const mark = settings.marks.get(room.id);
-    const listed = room.id === this.reading ? 0 : (this.overrides?.counts(room) ?? room).unread;
-    const counted = mark === undefined ? listed : Math.max(listed, this.#marked.of(room, mark));
-    return this.overrides?.unread(room, counted, mark) ?? counted;
+    const { unread } = this.#counts(room);
+    if (mark === undefined) return unread;
+    return Math.max(unread, this.#marked.of(room, mark) + (this.overrides?.kept(room.id, Math.min(mark, room.read_seq)).length ?? 0));
   }
 
   /** The new mentions in a room, without those that only its threads show. */
   mentionsOf(room: ListedRoom): number {
     // Copies of earlier versions have no such count.
-    const counted = room.id === this.reading ? 0 : ((this.overrides?.counts(room) ?? room).mentions ?? 0);
-    return this.overrides?.mentions(room, counted) ?? counted;
+    return this.#counts(room).mentions ?? 0;
+  }
+
+  /** Of the room that the user is reading, only the items that are kept new count. */
+  #counts(room: ListedRoom): Pick<ListedRoom, "unread" | "mentions"> {
+    if (room.id !== this.reading) return this.overrides?.counts(room) ?? room;
+    const kept = this.overrides?.kept(room.id, room.read_seq) ?? [];
+    return { unread: kept.length, mentions: kept.filter(({ isMention }) => isMention).length };
   }
 
   /** How many of a room's unread messages concern the user. */

@@ -2,7 +2,7 @@
  * The last rooms and messages, so that the application opens at once, and without a connection. Only a copy: the server's
  * answers replace it. Signing out deletes it.
  */
-import type { Id, ListedRoom, OwnProfile, Profile } from "@rookery/sdk";
+import type { Id, ListedRoom, OwnProfile, Profile, ViewState } from "@rookery/sdk";
 import { within } from "./database.js";
 import type { Excerpt } from "../timeline/past.js";
 import { ownName } from "../page/place.js";
@@ -20,8 +20,9 @@ export interface Copy {
   profiles: Profile[];
   /** The newest messages of the rooms that were open last. */
   logs: [room: Id, past: Excerpt][];
-  /** Copies of earlier versions have none. */
+  /** Copies of earlier versions have neither these lists nor the view. */
   lists?: Lists;
+  view?: ViewState;
 }
 
 /** Null without a copy. A browser may refuse storage: then there is none. */

@@ -1,5 +1,14 @@
 /** What the offline copy has of the inbox, the threads and "Later". Functions without side effects. */
-import { isMessage, type Entry, type FollowedThread, type Id, type ListedRoom, type ScheduledItem, type Seq } from "@rookery/sdk";
+import {
+  isMessage,
+  type Entry,
+  type FollowedThread,
+  type Id,
+  type ListedRoom,
+  type ScheduledItem,
+  type Seq,
+  type ViewState,
+} from "@rookery/sdk";
 import type { FeedItem } from "../inbox/feeditem.js";
 
 /** Of each list. The server allows no more scheduled items. */
@@ -42,8 +51,15 @@ export function listsToStore({ inbox, threads, scheduled, quoted }: Lists, { roo
   };
 }
 
+/** Without encrypted rooms and their items, such as notes, and messages from before the encryption. The server sends them again. */
+export function viewToStore({ items, tags }: ViewState, roomOf: Sources["room"]): ViewState {
+  const isPlain = ({ id = "", room = id }: { id?: Id; room?: Id }): boolean => !roomOf(room)?.encrypted;
+  const stored = new Map([...items].filter(([, item]) => isPlain(Object(item))));
+  return { items: stored, tags: new Map([...tags].filter(([name]) => stored.has(name.split("#")[0]!))) };
+}
+
 /** Only what the server knows of an encrypted message. */
-function withoutContent({ seq, at, from, kind, target, body = {} }: Entry): Entry {
+export function withoutContent({ seq, at, from, kind, target, body = {} }: Entry): Entry {
   const open = Object.entries(body).filter(([name]) => ["mentions", "thread", "also_in_room"].includes(name));
   return { seq, at, from, kind, ...(target !== undefined && { target }), body: Object.fromEntries(open), sealed: {} };
 }

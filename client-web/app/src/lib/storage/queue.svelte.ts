@@ -22,14 +22,12 @@ interface Stored<T> {
   change: T;
 }
 
-/** The requests of a lane. They run one at a time, so that an older response never replaces a newer one. */
+/** The requests of a lane. They run one at a time. */
 export interface Requests<T> {
   /** Sends the oldest changes. It may be called again with the same ones, after a lost response. */
   send(changes: [T, ...T[]]): Promise<unknown>;
   /** The most changes of one `send`. Default: 1. */
   atOnce?: number;
-  /** Requests the server's state, after `reload` and after a failure, when no change waits. */
-  load?(): Promise<unknown>;
   /** Whether the user is told that the server has refused a change, which is then dropped. */
   isReported?(change: T): boolean;
 }
@@ -41,7 +39,6 @@ let server: { rookery: Rookery; onrefused(error: Refusal): void } | undefined;
 export function beginQueue(rookery: Rookery, onrefused: (error: Refusal) => void): void {
   server = { rookery, onrefused };
   const flush = () => lanes.forEach((lane) => lane.flush());
-  // After the other listeners, which may call `reload`.
   rookery.connection.on("ready", flush);
   rookery.connection.on("awake", flush);
 }
@@ -59,8 +56,6 @@ export class Lane<T> {
   readonly #prefix: string;
   readonly #listeners: (() => void)[] = [];
   #running: Promise<void> | undefined;
-  /** The server's state may have changed since it was last requested. */
-  #isOutdated = false;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
   constructor(
@@ -91,12 +86,6 @@ export class Lane<T> {
     if (untrack(() => this.changes).some(isSettled)) this.#remove(({ change }) => isSettled(change));
   }
 
-  /** Requests the server's state after the waiting changes. Settles when it has arrived, or can't be loaded now. */
-  reload(): Promise<void> {
-    this.#isOutdated = true;
-    return this.flush();
-  }
-
   /** Settles when the server has all changes, or can't get them now. */
   flush(): Promise<void> {
     // A moment later, so that the changes of one action can share a request.
@@ -107,16 +96,9 @@ export class Lane<T> {
     const { requests } = this;
     clearTimeout(this.#timer);
     try {
-      while (requests && server?.rookery.connection.state === "ready") {
-        if (this.#read().length) await this.#inOneTab(() => this.#sendOldest(requests));
-        else if (!this.#isOutdated) break;
-        else {
-          this.#isOutdated = false;
-          await requests.load?.();
-        }
-      }
+      while (requests && server?.rookery.connection.state === "ready" && this.#read().length)
+        await this.#inOneTab(() => this.#sendOldest(requests));
     } catch (error) {
-      this.#isOutdated = true;
       this.#timer = setTimeout(() => void this.flush(), (error instanceof Refusal && error.retryAfterMs) || AGAIN_MS);
     }
     this.#running = undefined;

@@ -1,22 +1,31 @@
-/** Requests parts of the list of followed threads. */
-import type { FollowedThread, Id, Rest, Seq } from "@rookery/sdk";
+/** The list of followed threads. Functions without side effects. */
+import type { FollowedThread, Id, Seq } from "@rookery/sdk";
 
-type Source = Pick<Rest, "findFollowedThreads">;
+/** A read mark of a thread, or whether the user follows it. */
+export interface ThreadChange {
+  room: Id;
+  root: Seq;
+  read?: Seq;
+  /** How many replies after `read` are unread, up to the reply `upto`. */
+  left?: { unread: number; upto: Seq };
+  following?: boolean;
+}
 
-export const keyOf = ({ room, root }: FollowedThread): string => `${room} ${root.seq}`;
+/** As in the view. */
+export const keyOf = ({ room, root }: FollowedThread): string => `${room}/${root.seq}`;
 
 /** Adds or replaces threads. The latest reply first. */
 export const merged = (known: readonly FollowedThread[], told: readonly FollowedThread[]): FollowedThread[] =>
   [...new Map([...known, ...told].map((thread) => [keyOf(thread), thread])).values()].sort((a, b) => b.last.at - a.last.at);
 
-/** The threads with unread replies. */
-export async function requestUnread(rest: Source, cursor?: string): Promise<FollowedThread[]> {
-  const { items, next } = await rest.findFollowedThreads({ unread: true, cursor });
-  return next ? [...items, ...(await requestUnread(rest, next))] : items;
-}
-
-/** Undefined unless the user follows this thread and it has replies. */
-export async function requestOne(rest: Source, room: Id, root: Seq): Promise<FollowedThread | undefined> {
-  const { items } = await rest.findFollowedThreads({ room, root });
-  return items.find((thread) => thread.room === room && thread.root.seq === root);
+/** The threads as they will be when the server has these changes. */
+export function withChanges(threads: readonly FollowedThread[], changes: readonly ThreadChange[]): FollowedThread[] {
+  return threads.flatMap((thread) => {
+    const own = changes.filter(({ room, root }) => room === thread.room && root === thread.root.seq);
+    const read = Math.max(...own.map(({ read = 0 }) => read));
+    if (own.some(({ following }) => following === false)) return [];
+    if (read <= thread.read_seq) return thread;
+    const left = own.find(({ left }) => left && left.upto >= thread.last.seq)?.left?.unread ?? Infinity;
+    return { ...thread, read_seq: read, unread: read >= thread.last.seq ? 0 : Math.min(thread.unread, left) };
+  });
 }

@@ -29,7 +29,7 @@ export class ThreadSource implements Source {
   readonly shown: Shown = $derived.by(() => {
     const { past, failed } = this.pages;
     if (!failed || past) return this.pages.shown(this.timeline());
-    const thread = chat.threads.lastKnown(this.room, this.root);
+    const thread = chat.threads.find(this.room, this.root);
     const listed = thread ? [thread.root, ...chat.threads.mentionsIn(thread), thread.last] : [];
     const shown = withKnownReplies(
       threadInRoom(this.root, chat.log(this.room).shown(this.timeline())),
@@ -81,7 +81,7 @@ export class ThreadSource implements Source {
   }
 
   get readSeq(): Seq {
-    const listed = chat.threads.lastKnown(this.room, this.root);
+    const listed = chat.threads.find(this.room, this.root);
     // Without a page, the mark is unknown. A followed thread with unread replies would be listed.
     const isUnknown = !listed && this.failed && this.following === null;
     return Math.max(this.root, this.#read, isUnknown ? this.head : (listed?.read_seq ?? 0));
