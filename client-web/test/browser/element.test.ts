@@ -611,6 +611,26 @@ test("a muted conversation is muted on all devices, and causes no `unread` event
   expect(notified).toEqual(["Hello", "Again"]);
 });
 
+test("a mute that can't be sent shows at once, and reaches the server after a reload", async () => {
+  shop.user = "uma";
+  await createRoom("lamp", ["uma"]);
+  const uma = await connect("uma");
+  await page.goto(`${shop.url}/`);
+  await addDevice("lamp");
+  await field().waitFor();
+  person.networkMayFail = true;
+  await page.route("**/v1/rooms/*/notifications", (route) => route.abort());
+  const failed = page.waitForEvent("requestfailed", (request) => request.url().endsWith("/notifications"));
+  await chooseInHeader("Mute conversation");
+  await chat().getByRole("img", { name: "Muted" }).waitFor();
+  await failed;
+  await page.goto("about:blank");
+  await page.unroute("**/v1/rooms/*/notifications");
+  expect((await uma.rest.notifications()).rooms).toEqual([]);
+  await page.goto(`${shop.url}/`);
+  await expect.poll(async () => (await uma.rest.notifications()).rooms, { timeout: 20_000 }).toMatchObject([{ level: "nothing" }]);
+});
+
 test("the page sends and prefills, also before the element has connected, and learns the hook's verdict", async () => {
   for (const room of ["ask", "other"]) await createRoom(room);
   const hook = createServer(async (request, response) => {

@@ -1,7 +1,6 @@
 <script lang="ts">
   import type { Id, ListedRoom } from "@rookery/sdk";
   import { untrack } from "svelte";
-  import { chat } from "../lib/chat.svelte.js";
   import { isolated } from "../lib/markup/direction.js";
   import { t } from "../lib/settings/language.svelte.js";
   import Dialog from "../parts/Dialog.svelte";
@@ -24,7 +23,7 @@
   $effect(() => (opened === "menu" ? untrack(() => parties.show(room.id)) : undefined));
 
   function toggleMuted() {
-    mutes.set(room.id, !isMuted).catch(chat.tellError);
+    mutes.set(room.id, !isMuted);
     opened = null;
   }
 

@@ -3,23 +3,38 @@ import type { Id, Rookery } from "@rookery/sdk";
 import { Refreshes } from "../../../sdk/src/rooms/refreshes.js";
 import { chat } from "../lib/chat.svelte.js";
 import { isMuted } from "../lib/notifications/attention.js";
+import { beginQueue, Lane } from "../lib/storage/queue.svelte.js";
+
+const LANE = "mutes";
+
+interface Mute {
+  room: Id;
+  muted: boolean;
+}
 
 class Mutes {
   #rooms = $state.raw<ReadonlySet<Id>>(new Set());
   readonly #refreshes: Refreshes;
+  readonly #lane = new Lane<Mute>(LANE, { send: ([mute]) => this.#send(mute), isReported: () => true });
 
   constructor(private readonly rookery: Rookery) {
     const { connection } = rookery;
     this.#refreshes = new Refreshes(connection.platform, connection);
     connection.on("ready", () => this.#refresh());
     rookery.on("preferences", () => this.#refresh());
+    // The element's preferences, such as its recent emoji, stay in the browser.
+    beginQueue(rookery, chat.tellError, LANE);
   }
 
   has(room: Id): boolean {
-    return this.#rooms.has(room);
+    return this.#lane.changes.find((mute) => mute.room === room)?.muted ?? this.#rooms.has(room);
   }
 
-  async set(room: Id, muted: boolean): Promise<void> {
+  set(room: Id, muted: boolean): void {
+    this.#lane.add([{ room, muted }], () => room);
+  }
+
+  async #send({ room, muted }: Mute): Promise<void> {
     await this.rookery.rest.setRoomNotifications(room, { level: muted ? "nothing" : null, muted_until: null });
     const others = [...this.#rooms].filter((one) => one !== room);
     this.#rooms = new Set(muted ? [...others, room] : others);

@@ -33,11 +33,11 @@ export interface Requests<T> {
 }
 
 const lanes: { flush(): unknown }[] = [];
-let server: { rookery: Rookery; onrefused(error: Refusal): void } | undefined;
+let server: { rookery: Rookery; onrefused(error: Refusal): void; only: string | undefined } | undefined;
 
-/** Sends the changes whenever the client is connected. */
-export function beginQueue(rookery: Rookery, onrefused: (error: Refusal) => void): void {
-  server = { rookery, onrefused };
+/** Sends the changes whenever the client is connected. `only`: the one lane that is sent. */
+export function beginQueue(rookery: Rookery, onrefused: (error: Refusal) => void, only?: string): void {
+  server = { rookery, onrefused, only };
   const flush = () => lanes.forEach((lane) => lane.flush());
   rookery.connection.on("ready", flush);
   rookery.connection.on("awake", flush);
@@ -93,7 +93,7 @@ export class Lane<T> {
   }
 
   async #run(): Promise<void> {
-    const { requests } = this;
+    const requests = (server?.only ?? this.name) === this.name && this.requests;
     clearTimeout(this.#timer);
     try {
       while (requests && server?.rookery.connection.state === "ready" && this.#read().length)
