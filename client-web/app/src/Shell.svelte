@@ -18,7 +18,7 @@
 </script>
 
 <script lang="ts">
-  import { onMount, tick } from "svelte";
+  import { onMount, tick, untrack } from "svelte";
   import { on } from "svelte/events";
   import BlockDialog from "./blocks/BlockDialog.svelte";
   import { blocked } from "./blocks/blocked.svelte.js";
@@ -112,11 +112,17 @@
   let lastHref = "#/";
   $effect(() => {
     if (route.page !== "admin") lastHref = route.page === "room" ? roomHref(route.room) : views.backHref;
-    else if (!isAdministering && chat.started) {
-      chat.tell(t.onlyAdministrators);
-      router.replace(lastHref);
-    }
+    else if (!isAdministering && chat.started) void untrack(leaveAdministration);
   });
+
+  /** The user may have become an administrator while the page had no connection. */
+  async function leaveAdministration() {
+    const me = await chat.rookery.rest.me().catch(() => null);
+    if (me?.permissions.administration) return chat.rookery.auth.profileChanged(me);
+    if (route.page !== "admin") return;
+    chat.tell(t.onlyAdministrators);
+    router.replace(lastHref);
+  }
 
   needImportantRooms();
   chat.threads.needMarked();

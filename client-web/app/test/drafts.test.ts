@@ -23,7 +23,7 @@ function change(room: string, thread: number | undefined, base: string | undefin
   const draft = { ...field, body: body!, version: `v${++versions}`, updated_at: Date.now() };
   if (body) stored.set(placeOf(field), draft);
   else stored.delete(placeOf(field));
-  for (const device of devices) if (device.isOnline) device.sync.announced({ ...field, ...(body && { version: draft.version }) });
+  for (const device of devices) if (device.isOnline) device.hear(room);
   return draft;
 }
 
@@ -34,6 +34,9 @@ class Device {
   isOnline = false;
   /** The next request has its effect, but no response. */
   losesResponse = false;
+  view = { items: [] as StoredDraft[], incarnation };
+  /** How long a change takes to reach the view. */
+  lagMs = 0;
   readonly requests: Rest["drafts"] = {
     list: (room) =>
       this.#request("GET", () => {
@@ -47,6 +50,7 @@ class Device {
   #open(): DraftSync {
     return new DraftSync({
       requests: this.requests,
+      viewed: () => this.view,
       places: () => [...this.drafts.keys()],
       get: (place) => this.drafts.get(place) ?? BLANK,
       onmerge: this.onmerge,
@@ -68,8 +72,18 @@ class Device {
 
   connect(isOnline = true): void {
     this.isOnline = isOnline;
-    if (isOnline) this.sync.connected();
-    else this.sync.disconnected();
+    if (!isOnline) return this.sync.disconnected();
+    this.sync.connecting();
+    this.view = { items: [...stored.values()], incarnation };
+    this.sync.connected();
+  }
+
+  hear(room: string): void {
+    const items = [...stored.values()];
+    setTimeout(() => {
+      this.view = { items, incarnation };
+      this.sync.announced(room);
+    }, this.lagMs);
   }
 
   reload(): void {
@@ -108,7 +122,32 @@ test("typing costs one request after a pause, a quick message none, and an idle 
   for (let length = 1; length <= 40; length++) await pass(500).then(() => desk.type("x".repeat(length)));
   expect(desk.sent).toEqual([]);
   await pass(3_600_000);
-  expect([desk.sent, phone.sent, phone.text()]).toEqual([["PUT"], ["GET"], "x".repeat(40)]);
+  expect([desk.sent, phone.sent, phone.text()]).toEqual([["PUT"], [], "x".repeat(40)]);
+});
+
+test("a reconnect takes a changed and a deleted draft from the view, without a request", async () => {
+  for (const place of ["room", "room.7"]) desk.type("first", place);
+  await pass(2 * PAUSE_MS);
+  expect([phone.text(), phone.text("room.7")]).toEqual(["first", "first"]);
+  phone.connect(false);
+  desk.type("second");
+  desk.type("", "room.7");
+  await pass();
+  phone.connect();
+  await pass();
+  expect([phone.text(), phone.text("room.7"), phone.sent]).toEqual(["second", "", []]);
+});
+
+test.each(["second", ""])("a view that is behind does not replace the saved text %j by an earlier one", async (text) => {
+  desk.lagMs = 10 * ECHO_MS;
+  for (const typed of ["first", text]) {
+    desk.type(typed);
+    desk.sync.flush();
+    await pass(3 * ECHO_MS);
+  }
+  const shown = new Set<string>();
+  for (let step = 0; step < 40; step++) await pass(ECHO_MS / 2).then(() => shown.add(desk.text()));
+  expect([...shown]).toEqual([text]);
 });
 
 test("drafts of a room and its thread follow at once when the user leaves, and a sent one disappears everywhere", async () => {
@@ -219,7 +258,7 @@ test("when a room is encrypted, its draft stays on the device, and no text is se
   await pass();
   desk.type(`${desk.text()}, in secret`);
   await pass();
-  expect([desk.sent, desk.text(), isSaved(desk.drafts.get("room")!)]).toEqual([["PUT", "GET"], "hello, in secret", false]);
+  expect([desk.sent, desk.text(), isSaved(desk.drafts.get("room")!)]).toEqual([["PUT"], "hello, in secret", false]);
 });
 
 test("if the server has too many drafts, the draft stays on the device and nothing is repeated", async () => {
@@ -227,7 +266,7 @@ test("if the server has too many drafts, the draft stays on the device and nothi
   desk.reload();
   desk.type("hello");
   await pass(3_600_000);
-  expect([desk.sent, desk.text(), isSaved(desk.drafts.get("room")!)]).toEqual([["GET", "PUT"], "hello", false]);
+  expect([desk.sent, desk.text(), isSaved(desk.drafts.get("room")!)]).toEqual([["PUT"], "hello", false]);
 });
 
 test("a text that continues the other one replaces it, and a body of another application is read with care", () => {

@@ -148,6 +148,21 @@ test("only the items with `has_state` are states, and none that is done before t
   expect(inboxStates.overrides.all.map(({ seq }) => seq)).toEqual([3]);
 });
 
+test.each([
+  ["without the inbox keeps the ticks after the read mark, unless their items are new again", 0, [12, 14]],
+  ["with the inbox replaces all states", 50, [14]],
+])("a snapshot %s", async (_, inbox, left) => {
+  const { view } = rookery;
+  const { shown } = view;
+  onTestFinished(() => void (view.shown = shown));
+  await announce(listed(3, true), listed(11, false), listed(12, false), listed(14, false));
+  view.shown = { inbox };
+  const items = { "rooms/yard": { ...yard, read_seq: 11 }, "inbox/yard/14": { ...listed(14, true), has_state: true } };
+  view.heard({ type: "view", remove: [""], items, complete: true });
+  onTestFinished(() => view.clear());
+  expect(inboxStates.overrides.all).toMatchObject(left.map((seq) => ({ seq, unread: seq === 14 })));
+});
+
 test("a response does not undo what the view has reported meanwhile", async () => {
   let respond!: (response: { items: InboxState[] }) => void;
   change.mockReturnValue(new Promise((resolve) => (respond = resolve)));

@@ -108,7 +108,9 @@ function arrive(room: string, ...messages: Partial<Entry>[]): void {
     if (mentionsOf(last).users.includes("ada")) listInInbox(room, last);
     if (!root || (root !== HERS && !threadAt(room, root) && !isMentioned("ada", last))) continue;
     const unread = (threadAt(room, root)?.unread ?? 0) + 1;
-    changeThread(room, root, { last, replies: unread, unread });
+    const isMention = isOnlyInThread(last) && mentionsOf(last).users.includes("ada");
+    const mention_seqs = [...(threadAt(room, root)?.mention_seqs ?? []), ...(isMention ? [last.seq] : [])];
+    changeThread(room, root, { last, replies: unread, unread, mention_seqs });
   }
   emit("news", { room, entries });
 }
@@ -354,8 +356,7 @@ test("the total has the mentions in a thread that were written without a connect
   const replies = [1, 2].map(
     (): Entry => (log[log.length] = { seq: log.length + 1, at: Date.now(), from: "bob", kind: "reply", ...replyTo(HERS, MENTION) }),
   );
-  changeThread("Yard", HERS, { last: replies[1]!, replies: 2, unread: 2 });
-  for (const entry of replies) listInInbox("Yard", entry);
+  changeThread("Yard", HERS, { last: replies[1]!, replies: 2, unread: 2, mention_seqs: replies.map(({ seq }) => seq) });
   expect(chat.badge).toBe(2);
 });
 

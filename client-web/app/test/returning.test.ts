@@ -1,4 +1,4 @@
-/** A page that has the view of the last visit. */
+/** A page that starts from its view. */
 import { beforeEach, expect, test } from "vitest";
 import { id, World } from "../../sdk/test/fake.js";
 import { ReturningClient } from "../src/lib/state/returning.js";
@@ -9,7 +9,7 @@ let requests: string[];
 
 beforeEach(() => void ([world, requests] = [new World(), []]));
 
-async function returnTo(meanwhile: () => void) {
+async function returnTo(meanwhile: () => void, hasCopy = true) {
   world.server.room("lounge");
   const earlier = await world.tab();
   await world.clock.until(() => earlier.view.isCurrent);
@@ -17,7 +17,7 @@ async function returnTo(meanwhile: () => void) {
   const fetch: typeof world.server.fetch = (url, init) => (url.includes("/rooms") && requests.push(url), world.server.fetch(url, init));
   const rookery = new ReturningClient({ server: "http://test", client: "sdk", platform: world.platform({ fetch }) });
   await rookery.signIn("alice", "password");
-  rookery.view.state = earlier.view.state;
+  if (hasCopy) rookery.view.state = earlier.view.state;
   meanwhile();
   const news: unknown[] = [];
   rookery.on("news", (event) => news.push(event));
@@ -27,12 +27,12 @@ async function returnTo(meanwhile: () => void) {
   return { rooms, news, requests: requests.length };
 }
 
-test("starts with the current list without a request, and nothing in that list is news", async () => {
+test.each([true, false])("starts with the current list without a request, and nothing in it is news (copy: %s)", async (hasCopy) => {
   const result = await returnTo(() => {
     const direct = world.server.room("direct");
     direct.fields = { visibility: "direct", read_seq: 0, unread: 1 };
     direct.append(id("bob"), "Yesterday");
-  });
+  }, hasCopy);
   expect(result).toEqual({ rooms: 2, news: [], requests: 0 });
 });
 

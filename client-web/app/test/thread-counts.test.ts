@@ -2,7 +2,9 @@
 import type { FollowedThread } from "@rookery/sdk";
 import { beforeEach, expect, test, vi } from "vitest";
 import { chat } from "../src/lib/chat.svelte.js";
-import { LISTED } from "../src/lib/state/client.js";
+import { preferences } from "../src/lib/settings/preferences.svelte.js";
+import { BASIC_LISTS, LISTED } from "../src/lib/state/client.js";
+import { account } from "../src/lib/storage/account.js";
 import { tellItems } from "./view.js";
 
 vi.hoisted(() => {
@@ -31,7 +33,10 @@ const snapshot = (...all: FollowedThread[]) =>
   });
 const unread = (root = 1) => threads.find("yard", root)?.unread;
 
+account.enter("ada", false);
+
 beforeEach(() => {
+  rookery.view.shown = { threads: LISTED.threads };
   snapshot(thread(1, 1, 100));
   snapshot(thread(1));
   find.mockReset();
@@ -69,4 +74,36 @@ test("threads beyond the view's limit come from pages, until the view has them",
   expect(unread(500)).toBe(2);
   tellItems(rookery, { "threads/yard/500": null });
   expect(unread(500)).toBeUndefined();
+});
+
+test("a thread that a snapshot of the unread ones lacks is read, and stays listed until a snapshot of all threads lacks it", () => {
+  snapshot(thread(3), thread(1, 2));
+  rookery.view.shown = BASIC_LISTS;
+  snapshot(thread(1, 2));
+  expect([threads.find("yard", 1), unread(2)]).toMatchObject([{ unread: 0, read_seq: 4 }, 1]);
+  // The user may have stopped following it.
+  expect([threads.isFollowing("yard", 1), threads.isFollowing("yard", 2)]).toEqual([undefined, true]);
+  rookery.view.shown = { threads: LISTED.threads };
+  snapshot(thread(1, 2));
+  expect(threads.find("yard", 1)).toBeUndefined();
+});
+
+test("a thread that a full snapshot of the unread ones lacks is not taken for read", () => {
+  rookery.view.shown = BASIC_LISTS;
+  snapshot(...Array.from({ length: LISTED.threads }, (_, at) => thread(1, at + 2)));
+  expect(threads.find("yard", 1)).toBeUndefined();
+});
+
+test("a preference tells other devices whether the user follows any thread", async () => {
+  await vi.advanceTimersByTimeAsync(0);
+  expect(preferences.values).toEqual({ "follows-threads": true });
+  snapshot();
+  await vi.advanceTimersByTimeAsync(0);
+  expect([preferences.values, threads.hasAny]).toEqual([{}, false]);
+
+  preferences.change({ "follows-threads": true });
+  rookery.view.shown = BASIC_LISTS;
+  tellItems(rookery, { "threads/yard/1": null });
+  await vi.advanceTimersByTimeAsync(0);
+  expect([threads.followed, threads.hasAny]).toEqual([[], true]);
 });

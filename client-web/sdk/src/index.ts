@@ -17,7 +17,7 @@
  * - `bot`, `backend/`, `blocks/`, `encryption/`, `native/`, `react/`, `receipts/`, `signin/` and `streamed/` are the other entries, such as `@rookery/sdk/bot`.
  */
 export * from "./protocol/wire.js";
-export { decodeServer, decodeClient, DecodeError } from "./protocol/decode.js";
+export { decodeServer, DecodeError } from "./protocol/decode.js";
 export { Rookery, type RookeryOptions } from "./rookery.js";
 export type { RookeryEvents } from "./client.js";
 export type { PendingMessage } from "./sending/pendinglist.js";
@@ -128,7 +128,7 @@ export type {
   RoomCommand,
 } from "./rest/integrations.js";
 export type { ListedRoom } from "./rooms/roomlist.js";
-export type { View, ViewEvents, ViewState } from "./view.js";
+export type { View, ViewEvents, ViewLists, ViewState } from "./view.js";
 export type { RoomScope } from "./rooms/roompages.js";
 export { LocalLocks, steadyClock, type Channel, type Clock, type Locks, type Platform, type Socket } from "./runtime/platform.js";
 export { MemoryStore, type Store } from "./storage/store.js";

@@ -41,23 +41,13 @@ import { Self } from "./self.js";
 import type { Timeline } from "./messages/timeline.js";
 import { inThread } from "./protocol/threads.js";
 import { threadHeads } from "./messages/threadheads.js";
-import { View, type ViewEvents } from "./view.js";
+import { View, type ViewEvents, type ViewLists } from "./view.js";
 import { Timelines } from "./messages/timelines.js";
 import type { TokenSource } from "./auth/tokens.js";
-import type {
-  Body,
-  Entry,
-  ErrorCode,
-  Id,
-  Kind,
-  Millis,
-  PresenceStatus,
-  RoomTotals,
-  Seq,
-  ServerFrame,
-  ViewRequest,
-  Welcome,
-} from "./protocol/wire.js";
+import type { Body, Entry, ErrorCode, Id, Kind, Millis, PresenceStatus, RoomTotals, Seq, ServerFrame, Welcome } from "./protocol/wire.js";
+
+/** The routes of the states of inbox items. */
+const ITEM_STATES = /^\/v1\/(rooms\/\w+\/inbox|inbox\/states)/;
 
 export interface RookeryOptions {
   /**
@@ -90,7 +80,7 @@ export interface RookeryOptions {
   /** Which rooms the list has by itself. Default: `all`. With the others, starting takes no longer for a user with thousands of rooms. */
   rooms?: RoomScope;
   /** Further lists for `view`, which always has the rooms. Bots and clients with `rooms: "opened"` have no view. */
-  view?: Omit<ViewRequest, "rooms" | "known">;
+  view?: ViewLists;
   /** For large rooms that are not open, `last` and `news` have only the start of a text, may be 5 s late, and skip some messages without a mention. */
   previews?: boolean;
   /** For encrypted rooms: `() => import("@rookery/sdk/encryption")`. Called when the client meets the first one. */
@@ -150,7 +140,10 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
         .catch(() => []);
     const dismiss = (session: Session, revoked: Promise<void>) => this.#lifecycle.dismiss(session, revoked);
     this.auth = new Auth(this.#platform, { ...options, server, client, resumable, dismiss });
-    this.rest = new Rest((method, path, body) => clientRequest(this, this.#encryption, method, path, body));
+    this.rest = new Rest((method, path, body) => {
+      if (ITEM_STATES.test(path)) this.view.keepItems();
+      return clientRequest(this, this.#encryption, method, path, body);
+    });
     const { rooms: scope = "all", previews } = options;
     const url = socketUrl(withOrigin(server));
     this.connection = new Connection(this.#platform, this.auth, {
@@ -160,14 +153,12 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
       latest: scope !== "opened",
       totals: scope !== "all",
       previews,
-      // With any number of threads, the view also gets each thread that has news later.
-      view: () =>
-        this.#rooms.viewRooms ? { threads: 1, ...options.view, rooms: this.#rooms.viewRooms, known: this.view.known } : undefined,
+      view: () => (this.#rooms.viewRooms ? this.view.request() : undefined),
       prepare: () => this.#lifecycle.externalUser?.prepare?.(),
       receive: (frame, pass) => this.#receive(frame, pass),
       ask: options.spread ? (signal) => askWhere(this.#platform, server, url, signal) : undefined,
     });
-    this.view = new View(this.connection);
+    this.view = new View(this.connection, () => this.#rooms.viewRooms, options.view);
     this.#requests = new Requests(this.#platform.clock, this.connection);
     this.timelines = new Timelines(this.#platform, this.connection, this.#requests);
     this.files = new Files(this.#platform, {
@@ -562,10 +553,8 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
 
   #ready(welcome: Welcome): void {
     this.#rooms.connected(this.#lifecycle.reloadsWhenReady);
-    // The server does not report profile changes from the time without a connection.
-    if (this.#lifecycle.reloadsWhenReady) void this.#self.loadProfile();
+    this.#self.connected(this.#lifecycle.reloadsWhenReady);
     this.#lifecycle.reloadsWhenReady = true;
-    this.#self.connected();
     this.#outgoing.sender?.connected(welcome);
   }
 
@@ -584,6 +573,7 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
     this.people.learn(
       [...event.before.keys()].flatMap((key) => (key.startsWith("users/") && this.view.get<Profile>(key)) || []).map(withStatus),
     );
+    this.#self.viewed(event);
     const threads = threadHeads(this.view, event);
     if (threads.length) this.emit("threads", threads);
   }

@@ -1,6 +1,5 @@
 /** A world that tests decide: a clock that stands still, and a small server that obeys the protocol's rules for rooms. */
 import {
-  decodeClient,
   LocalLocks,
   MemoryStore,
   Rookery,
@@ -19,6 +18,7 @@ import {
 import { DEFAULT_LIMITS, type Head } from "../src/protocol/wire.js";
 import { countUnread } from "../src/rooms/roomlist.js";
 import { withNewEntries } from "../src/rooms/withoutview.js";
+import { decodeClient } from "./clientframes.js";
 
 export const id = (name: string): string =>
   Array.from(name, (c) => c.charCodeAt(0).toString(16))

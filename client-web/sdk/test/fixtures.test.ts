@@ -1,9 +1,11 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import { decodeClient, decodeServer } from "@rookery/sdk";
-import { ERROR_CODES, TRANSIENT_CODES } from "../src/protocol/wire.js";
+import { decodeServer } from "@rookery/sdk";
+import { ERROR_CODES } from "../src/protocol/errorcodes.js";
+import { TRANSIENT_CODES } from "../src/protocol/wire.js";
 import { comeBack } from "../src/protocol/close.js";
-import { CLIENT_SHAPES, SERVER_SHAPES } from "../src/protocol/decode.js";
+import { SERVER_SHAPES } from "../src/protocol/decode.js";
+import { CLIENT_SHAPES, decodeClient } from "./clientframes.js";
 import { RATES } from "./fake.js";
 
 const folder = new URL("../../../protocol/fixtures/", import.meta.url);

@@ -6,11 +6,15 @@ import { id, World, type FakeRoom } from "./fake.js";
 let world: World;
 let room: FakeRoom;
 let alice: Rookery;
-/** The paths of the requests about rooms since the client has connected. */
+/** The paths of the requests about rooms and the user's profile since the client has connected. */
 let requests: string[];
 let news: string[];
 
 const fetch: Platform["fetch"] = (url, init) => {
+  if (url.endsWith("/v1/me")) {
+    requests.push("/v1/me");
+    return Promise.resolve(Response.json({ ...alice.auth.session!.user, display_name: "Alicia" }));
+  }
   if (url.includes("/rooms")) requests.push(new URL(url).pathname);
   return world.server.fetch(url, init);
 };
@@ -123,6 +127,37 @@ test("tags that would not fit into `identify` are left out", async () => {
   await tell({ type: "view", items: tags, tags });
   await reconnect();
   expect(world.server.of("identify")[0]!.view!.known).toEqual([]);
+});
+
+test("the user's profile is requested only if a snapshot has another one than the client", async () => {
+  const snapshot = (display_name: string): ServerFrame => ({
+    type: "view",
+    remove: [""],
+    items: { ...Object.fromEntries(alice.view.state.items), [`users/${alice.me}`]: { id: alice.me, display_name } },
+    complete: true,
+  });
+  await tell({ type: "view", items: { [`users/${alice.me}`]: { id: alice.me, display_name: "Alice" } } }, snapshot("Alice"));
+  expect(requests).toEqual([]);
+  await tell(snapshot("Alicia"));
+  expect([requests, alice.auth.session!.user.display_name]).toEqual([["/v1/me"], "Alicia"]);
+});
+
+test("other lists are requested one snapshot at a time, again after a refusal, and by the next connection", async () => {
+  const { view } = alice;
+  const asked = () => world.server.of("view").map(({ inbox, known }) => ({ inbox, known }));
+  view.lists = { inbox: 5 };
+  view.ask();
+  view.ask();
+  await pass();
+  expect([asked(), view.shown]).toEqual([[{ inbox: 5, known: [] }], {}]);
+  await tell({ type: "error", code: "rate_limited", message: "", retry_after_ms: 100 });
+  expect(asked()).toHaveLength(2);
+  view.lists = { inbox: 9 };
+  await tell({ type: "view", remove: [""], complete: true });
+  expect(view.shown).toEqual({ inbox: 5 });
+  await reconnect();
+  expect([asked().length, view.shown]).toEqual([2, { inbox: 9 }]);
+  expect(world.server.of("identify")[0]!.view).toMatchObject({ inbox: 9, threads: 1, only_unread_threads: true });
 });
 
 test("the next user's client has nothing of the view", async () => {

@@ -1,6 +1,6 @@
 /** The load generator imitates the web client. `tests/load/web-client.json` lists what both send in each step of this script. */
 import { readFileSync } from "node:fs";
-import type { Rookery } from "@rookery/sdk";
+import type { Rookery, ViewRequest } from "@rookery/sdk";
 import type { Page } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Server, until, WITHOUT_LIMITS } from "../server.js";
@@ -43,9 +43,12 @@ afterAll(async () => {
   await server?.stop();
 });
 
-/** Records the page's API requests and frames, in the notation of the profile, and which of them wait for a response. */
-function record(page: Page): { sent: string[]; running: Set<unknown> } {
-  const [sent, running] = [[] as string[], new Set<unknown>()];
+/**
+ * Records the page's API requests and frames, in the notation of the profile, and which of them wait for a response. `views` has the
+ * fields of the view that each `identify` has asked for.
+ */
+function record(page: Page): { sent: string[]; running: Set<unknown>; views: string[][] } {
+  const [sent, running, views] = [[] as string[], new Set<unknown>(), [] as string[][]];
   page.on("request", (request) => {
     const { pathname, search } = new URL(request.url());
     if (!pathname.startsWith("/v1/") || pathname + search === MARKER) return;
@@ -59,14 +62,18 @@ function record(page: Page): { sent: string[]; running: Set<unknown> } {
     socket.on("framesent", ({ payload }) => {
       const frame = parse(payload);
       const features = Object.keys(frame)
-        .filter((key) => frame[key] === true)
+        .filter((key) => frame[key] === true || key === "view")
         .sort();
+      if (frame.type === "identify") {
+        const { known: _, ...fields } = frame["view"] as ViewRequest;
+        views.push(Object.entries(fields).map(([name, value]) => `${name}=${value}`));
+      }
       if (frame.type !== "ping") sent.push([frame.type, ...features].join(" "));
       if (frame.type in RESPONSES) running.add(RESPONSES[frame.type]);
     });
     socket.on("framereceived", ({ payload }) => running.delete(parse(payload).type));
   });
-  return { sent, running };
+  return { sent, running, views };
 }
 
 // Playwright reports WebSocket frames only in Chromium.
@@ -80,7 +87,7 @@ test.skipIf(isFirefox)("the web client sends what the load generator's profile l
       send.call(this, data);
     };
   });
-  const { sent, running } = record(page);
+  const { sent, running, views } = record(page);
   const post = (room: string, text: string) => bob.rest.post(room, { kind: "message", body: { text } });
 
   async function isIdle(): Promise<boolean> {
@@ -130,11 +137,27 @@ test.skipIf(isFirefox)("the web client sends what the load generator's profile l
     await ada.say("Good night");
     await ada.hears("Good night");
   });
-  await step("reconnect", async () => {
+  async function reconnect(): Promise<void> {
+    const { length } = views;
     await page.evaluate(() => (window as unknown as { socket: WebSocket }).socket.close());
-    await until(() => sent.some((one) => one.startsWith("identify")), "the new connection");
+    await until(() => views.length > length, "the new connection");
     await ada.ready();
-  });
+  }
+
+  // The inbox is in the view only while it is shown.
+  const inbox = page.getByRole("group", { name: "Filters" });
+  await page.keyboard.press("Control+j");
+  await inbox.waitFor();
+  await settle();
+  expect(sent.filter((one) => one.startsWith("view"))).toHaveLength(1);
+  await reconnect();
+  expect(views.at(-1)).toEqual(expect.arrayContaining(["inbox=50", "only_unread_threads=false"]));
+  await page.keyboard.press("Control+j");
+  await inbox.waitFor({ state: "detached" });
+  await settle();
+
+  await step("reconnect", reconnect);
+  recorded["view"] = views.at(-1)!.sort();
 
   const listed = Object.fromEntries(Object.entries(profile).map(([name, list]) => [name, [...list].sort()]));
   expect(recorded, "update tests/load/web-client.json, and the load generator with it").toEqual(listed);

@@ -1,6 +1,6 @@
 /** The list of rooms follows the real server without polling. Bob's client never opens a room, unless a test says so. */
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { Rookery, type Id, type Kind, type RoomTotals, type Seq } from "@rookery/sdk";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { Rookery, withMentions, type Id, type Kind, type RoomTotals, type Seq } from "@rookery/sdk";
 import { Server, until, WITHOUT_LIMITS } from "../server.js";
 import { connectUser, fill, PASSWORD } from "../users.js";
 
@@ -235,4 +235,35 @@ test("a return to an unchanged state transfers no item, and a change only its ow
   expect(await reconnect()).toEqual([]);
   await ada.rest.changeRoom(room, { name: "Garden" });
   expect([await reconnect(), hal.room(room)?.name]).toEqual([[`rooms/${room}`], "Garden"]);
+});
+
+test("reading finishes a mention that is kept new, except in a client that uses the states of items", async () => {
+  const kim = await user("kim");
+  const { id: room } = await ada.rest.direct(kim.me);
+  const plain = new Rookery({ server: server.url, client: "sdk" });
+  clients.push(plain);
+  await plain.signIn("kim", PASSWORD);
+  await plain.start();
+  const { seq } = await ada.rest.post(room, { kind: "message", body: withMentions("@kim", { users: [kim.me] }) });
+  await until(() => kim.room(room)?.head === seq, "the mention");
+
+  const reported = kim.once("preferences");
+  await kim.rest.changeInbox(room, { keep: { after: 0, upto: seq } });
+  await reported;
+  await until(() => kim.view.shown.keeps, "the view that keeps items");
+  kim.markRead(room, seq);
+  const { seq: next } = await ada.rest.post(room, { kind: "message", body: { text: "And this" } });
+  const counted = (client: Rookery) => expect.poll(() => client.view.get(`rooms/${room}`), { timeout: 30_000 });
+  for (const client of [kim, plain]) await counted(client).toMatchObject({ head: next, read_seq: seq, unread: 2, mentions: 1 });
+
+  plain.markRead(room, next);
+  await counted(kim).toMatchObject({ read_seq: next, unread: 0, mentions: 0 });
+});
+
+test("a client whose view has no drafts receives the frame `draft`", async () => {
+  const { id: room } = await ada.rest.direct(bob.me);
+  const versions: unknown[] = [];
+  onTestFinished(bob.connection.on("frame", (frame) => void (frame.type === "draft" && versions.push(frame.version))));
+  const { version } = await bob.rest.drafts.save(room, { body: { text: "Unsent" } });
+  await until(() => versions.includes(version), "the frame");
 });

@@ -23,7 +23,10 @@
   onMount(
     () =>
       void rest.me().then(
-        (me) => (savedTitle = title = me.title ?? ""),
+        (me) => {
+          savedTitle = title = me.title ?? "";
+          chat.rookery.auth.profileChanged(me);
+        },
         () => {},
       ),
   );

@@ -7,6 +7,7 @@ import { drafts } from "./drafts.svelte.js";
 import { isolated } from "../lib/markup/direction.js";
 import { router } from "../lib/navigation/route.svelte.js";
 import { needRooms } from "../lib/rooms/older.svelte.js";
+import { onView } from "../lib/state/view.js";
 import { draftTexts as words } from "../texts/drafts.js";
 import { fieldAt } from "./place.js";
 import { DraftSync, type Offer } from "./sync.js";
@@ -14,6 +15,7 @@ import { DraftSync, type Offer } from "./sync.js";
 /** The most messages of one page. */
 const SEARCHED = 100;
 const { rookery } = chat;
+const { view, connection } = rookery;
 
 /** An ephemeral room promises that the server stores nothing of what is written there. */
 async function mayStore(room: Id): Promise<boolean> {
@@ -41,6 +43,7 @@ function onmerge(place: string): void {
 export function followDrafts(): void {
   const sync = new DraftSync({
     requests: rookery.rest.drafts,
+    viewed: () => ({ items: [...view.under<StoredDraft>("drafts/").values()], incarnation: view.get<number>("incarnation")! }),
     mayStore,
     wasSent,
     onmerge,
@@ -49,11 +52,15 @@ export function followDrafts(): void {
     get: (place) => drafts.stored(place),
     put: (place, change) => drafts.store(place, change),
   });
-  const isOnline = $derived(chat.started && chat.link.state === "ready");
   $effect(() => {
-    if (!isOnline) return;
-    untrack(() => sync.connected());
-    return () => sync.disconnected();
+    if (!chat.started) return;
+    const stop = untrack(() =>
+      onView("drafts/", (_, changed, isSnapshot) => {
+        if (isSnapshot) sync.connected();
+        else for (const key of changed) sync.announced(key.split("/")[0]!);
+      }),
+    );
+    return () => (stop(), sync.disconnected());
   });
   $effect(() => {
     void router.current;
@@ -62,15 +69,9 @@ export function followDrafts(): void {
   $effect(() => {
     const stops = [
       drafts.onwrite((place, isInOtherTab) => untrack(() => sync.changed(place, isInOtherTab))),
-      rookery.view.on("changed", ({ before, isSnapshot }) => {
-        for (const [key, earlier] of isSnapshot ? [] : (before as ReadonlyMap<string, StoredDraft | undefined>)) {
-          if (!key.startsWith("drafts/")) continue;
-          const { version: _, ...gone } = earlier ?? {};
-          sync.announced(rookery.view.get<StoredDraft>(key) ?? (gone as StoredDraft));
-        }
-      }),
-      rookery.connection.on("frame", (frame) => frame.type === "changed" && frame.all && sync.connected()),
-      rookery.connection.on("awake", () => sync.wake()),
+      connection.on("state", ({ state }) => state === "connecting" && untrack(() => sync.connecting())),
+      connection.on("down", () => sync.disconnected()),
+      connection.on("awake", () => sync.wake()),
       on(window, "blur", () => sync.flush()),
       on(document, "visibilitychange", () => document.hidden && sync.flush()),
     ];

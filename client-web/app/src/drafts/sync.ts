@@ -1,14 +1,16 @@
 /**
  * Keeps this browser's drafts and the server's the same. Each draft remembers the server's version from which it was written, so a change on
  * one side replaces the other, and changes on both sides are merged. One request runs at a time.
+ *
+ * The server's drafts come from the view. Only a draft that this browser may have saved after the view has read it is requested.
  */
 import { Refusal, type Id, type Millis, type Rest, type Seq, type StoredDraft } from "@rookery/sdk";
 import { BLANK, contentOf, isBlank, isSame, merged, type Content } from "./merge.js";
-import { fieldAt, placeOf, type Field } from "./place.js";
+import { fieldAt, placeOf } from "./place.js";
 
 /** A draft is saved after this pause in typing, so most short messages cost no request. */
 export const PAUSE_MS = 5_000;
-/** The tab that has saved a draft gets this time to store its version, which spares all tabs a request. */
+/** The tab that has saved a draft gets this time to store its version, before the view's change is compared with it. */
 export const ECHO_MS = 1_000;
 /** The wait after a failed request doubles from the first value to the second. */
 export const [FIRST_RETRY_MS, LONGEST_RETRY_MS] = [1_000, 30_000];
@@ -24,8 +26,12 @@ export interface Synced {
 
 export type Local = Content & { synced?: Synced | undefined };
 
+type Listed = Pick<Awaited<ReturnType<Rest["drafts"]["list"]>>, "items" | "incarnation">;
+
 export interface Sources {
   requests: Rest["drafts"];
+  /** The drafts of the view. */
+  viewed(): Listed;
   /** The places that have a text or `synced`. */
   places(): string[];
   get(place: string): Local;
@@ -49,7 +55,11 @@ const isFinal = (error: unknown): error is Refusal =>
 export class DraftSync {
   #isOnline = false;
   #isRunning = false;
-  /** The rooms whose drafts have to be loaded; undefined for all rooms. */
+  /** The rooms whose drafts have to be taken from the view; undefined for all rooms. */
+  readonly #toTake = new Set<Id | undefined>();
+  /** For each place, the version that this browser had at a time that the view has reached. Null if that is unknown. */
+  #reached = new Map<string, string | null | undefined>();
+  /** The rooms whose drafts have to be requested; undefined for all rooms. */
   readonly #toLoad = new Set<Id | undefined>();
   readonly #toSave = new Set<string>();
   /** The timers of the places in which the user is typing. Their texts are not replaced meanwhile. */
@@ -65,10 +75,16 @@ export class DraftSync {
 
   constructor(private readonly sources: Sources) {}
 
-  /** Each connection may have missed changes. */
+  /** The next snapshot is newer than all that has happened so far. */
+  connecting(): void {
+    this.#reached = new Map(this.sources.places().map((place) => [place, this.#versionAt(place)]));
+    this.#toLoad.clear();
+  }
+
+  /** The view has a new snapshot. */
   connected(): void {
     this.#isOnline = true;
-    this.#toLoad.add(undefined);
+    this.#toTake.add(undefined);
     this.wake();
   }
 
@@ -99,21 +115,19 @@ export class DraftSync {
     for (const place of [...this.#typing.keys()]) this.#paused(place);
   }
 
-  /** The server has announced a change. A deleted draft has no version. */
-  announced(change: Field & { version?: string }): void {
-    const isNews = () => this.#versionAt(placeOf(change)) !== change.version;
-    if (isNews())
-      setTimeout(() => {
-        if (!isNews()) return;
-        this.#toLoad.add(change.room);
-        void this.#run();
-      }, ECHO_MS);
+  /** The view has another draft in a room. */
+  announced(room: Id): void {
+    setTimeout(() => {
+      this.#toTake.add(room);
+      // After a failure, the next attempt takes it.
+      if (!this.#failures) void this.#run();
+    }, ECHO_MS);
   }
 
   #paused(place: string): void {
     clearTimeout(this.#typing.get(place));
     this.#typing.delete(place);
-    if (this.#outdated.delete(place)) this.#toLoad.add(fieldAt(place).room);
+    if (this.#outdated.delete(place)) this.#toTake.add(fieldAt(place).room);
     this.#toSave.add(place);
     void this.#run();
   }
@@ -131,9 +145,9 @@ export class DraftSync {
     this.#isRunning = true;
     clearTimeout(this.#retry);
     try {
-      while (this.#isOnline && (this.#toLoad.size || this.#toSave.size)) {
-        const [[room], [place]] = [this.#toLoad, this.#toSave];
-        await (this.#toLoad.size ? this.#load(room) : this.#save(place!));
+      while (this.#isOnline && (this.#toLoad.size || this.#toTake.size || this.#toSave.size)) {
+        const [[loaded], [taken], [place]] = [this.#toLoad, this.#toTake, this.#toSave];
+        await (this.#toLoad.size ? this.#load(loaded) : this.#toTake.size ? this.#take(taken) : this.#save(place!));
       }
       this.#failures = 0;
     } catch (error) {
@@ -149,16 +163,33 @@ export class DraftSync {
 
   async #load(room: Id | undefined): Promise<void> {
     this.#toLoad.delete(room);
-    const places = () => this.sources.places().filter((place) => !room || fieldAt(place).room === room);
-    const before = new Map(places().map((place) => [place, this.#versionAt(place)]));
-    const { items, incarnation } = await this.sources.requests.list(room);
-    const stored = new Map(items.map((draft) => [placeOf(draft), draft]));
-    this.#incarnation = incarnation;
-    for (const place of new Set([...places(), ...stored.keys()])) await this.#receive(place, stored.get(place), before.get(place));
+    const before = new Map(this.sources.places().map((place) => [place, this.#versionAt(place)]));
+    for (const [place, stored] of this.#byPlace(await this.sources.requests.list(room), room)) {
+      await this.#receive(place, stored, before.get(place));
+      if (this.#versionAt(place) !== before.get(place)) this.#reached.set(place, null);
+    }
   }
 
-  /** `before`: the version that the place had when the request began. */
-  async #receive(place: string, stored: StoredDraft | undefined, before: string | undefined): Promise<void> {
+  async #take(room: Id | undefined): Promise<void> {
+    this.#toTake.delete(room);
+    for (const [place, stored] of this.#byPlace(this.sources.viewed(), room)) {
+      const note = () => this.#versionAt(place) === stored?.version && this.#reached.set(place, stored?.version);
+      note();
+      await this.#receive(place, stored, this.#reached.get(place));
+      note();
+    }
+  }
+
+  /** The server's draft for each place of a room, or of all rooms, that has a draft here or there. */
+  #byPlace({ items, incarnation }: Listed, room: Id | undefined): [string, StoredDraft | undefined][] {
+    this.#incarnation = incarnation;
+    const stored = new Map(items.map((draft) => [placeOf(draft), draft]));
+    const places = [...new Set([...this.sources.places(), ...stored.keys()])];
+    return places.filter((place) => !room || fieldAt(place).room === room).map((place) => [place, stored.get(place)]);
+  }
+
+  /** `before`: the version that the place had when the server's draft was read. */
+  async #receive(place: string, stored: StoredDraft | undefined, before: string | null | undefined): Promise<void> {
     const { sources } = this;
     const { room } = fieldAt(place);
     const { base, offer } = sources.get(place).synced ?? {};
@@ -168,7 +199,7 @@ export class DraftSync {
     const wasOfferTaken =
       !!offer && (stored ? isSame(contentOf(stored.body), offer) : isGone && !wasDropped && (await sources.wasSent(room, offer)));
     if (!this.#isOnline) return;
-    // Another tab has been faster, and may have seen a newer version.
+    // This or another tab has been faster, and may have seen a newer version.
     if (this.#versionAt(place) !== before) return void (this.#versionAt(place) !== stored?.version && this.#toLoad.add(room));
     this.#toSave.add(place);
     const wasRestored = !!base && base.incarnation !== this.#incarnation;
@@ -194,6 +225,7 @@ export class DraftSync {
     const refused = this.#refused.get(place);
     if (this.#typing.has(place) || isSame(content, base ?? BLANK) || (refused && isSame(content, refused))) return;
     this.#refused.delete(place);
+    this.#reached.set(place, null);
     try {
       if (isBlank(content)) {
         await sources.requests.delete(field.room, base!.version, field.thread);

@@ -12,6 +12,7 @@
   import { reason } from "../lib/errors/reasons.js";
   import { roomHref, threadHref } from "../lib/navigation/route.svelte.js";
   import { kept } from "../lib/state/kept.svelte.js";
+  import { showLists } from "../lib/state/view.js";
   import { threadDrafts } from "../drafts/threads.svelte.js";
   import Icon, { type IconName } from "../parts/Icon.svelte";
   import { words } from "../texts/attention.js";
@@ -53,7 +54,8 @@
   let isLoaded = $state(false);
   /** The reactions that were new stay marked until the inbox closes. */
   const reactionsSeen = Number(preferences.values[REACTIONS_SEEN]) || 0;
-  const isWaiting = $derived(!isLoaded || (chat.link.state === "ready" && !listedInbox.items));
+  /** Whether the view of the present connection has the lists. */
+  let hasLists = $state(false);
   const showsFeed = $derived(["all", "mention", "reply", "reaction"].includes(filter));
   const showsThreads = $derived(filter === "all" || filter === "thread");
   const showsMentions = $derived(filter === "all" || filter === "mention");
@@ -73,7 +75,7 @@
     opened: marking.opened,
     countFor: (room) => chat.highlightsOf(room),
   });
-  const items = $derived(isWaiting ? [] : order.of(itemsOf(filter, sources), views.opened?.key));
+  const items = $derived(isLoaded ? order.of(itemsOf(filter, sources), views.opened?.key) : []);
 
   needRooms(() => [...feed.items, ...threadDrafts.all, ...reminders.flatMap((one) => [one, one.notice])].map(({ room }) => room));
   $effect(() => {
@@ -102,12 +104,15 @@
   }
 
   // Each connection may have missed changes. Without a connection, the first attempt shows why nothing is listed.
-  const isConnected = $derived(chat.started && chat.looksConnected && !!listedInbox.items);
+  const isConnected = $derived(chat.started && hasLists);
   const isUnreachable = $derived(chat.link.state === "waiting" || chat.link.state === "stopped");
   $effect(() => {
     if (isConnected || (isUnreachable && untrack(() => !isLoaded))) void untrack(load);
   });
 
+  $effect(() => void (chat.looksConnected || (hasLists = false)));
+
+  onMount(() => showLists(!only, () => (hasLists = true)));
   onMount(() => (only ? undefined : feed.follow()));
 
   $effect(() => {
@@ -189,7 +194,7 @@
     {/if}
   {/snippet}
   {#snippet status()}
-    {#if isWaiting}<p>{t.moment}</p>
+    {#if !isLoaded}<p>{t.moment}</p>
     {:else}
       {#if failure}<p>{reason(failure)}</p>
       {:else if !items.length}<p>{filter === "thread" ? t.noThreads : words.nothing}</p>{/if}

@@ -78,7 +78,7 @@ export interface ConnectionOptions {
   totals?: boolean;
   /** Asks for short `latest` frames of large rooms. */
   previews?: boolean | undefined;
-  /** The view to ask for, if any. */
+  /** The view to ask for, if any. Called once for each connection. */
   view?(): ViewRequest | undefined;
   /** Gets each frame before the listeners do, and passes it on when it is decrypted. */
   receive?(frame: ServerFrame, pass: (frame: ServerFrame) => void): void;
@@ -122,6 +122,7 @@ export class Connection extends Emitter<ConnectionEvents> {
   /** `awake` is emitted with the next frame. */
   #isWaking = false;
   #identified = "";
+  #needsView = false;
   #requests = 0;
   #offs: (() => void)[] = [];
 
@@ -249,6 +250,7 @@ export class Connection extends Emitter<ConnectionEvents> {
       const resume = this.options.resume();
       const { client, latest, totals, previews } = this.options;
       const view = this.options.view?.();
+      this.#needsView = !!view;
       write(socket, {
         type: "identify",
         id: this.nextId(),
@@ -285,7 +287,7 @@ export class Connection extends Emitter<ConnectionEvents> {
     }
     if (frame.type === "goodbye") this.#goodbye = frame;
     // The cluster is being updated, and this server has no views yet.
-    if (frame.type === "welcome" && !frame.view && this.options.view?.()) return this.#drop(SILENT);
+    if (frame.type === "welcome" && !frame.view && this.#needsView) return this.#drop(SILENT);
     const awaited = this.#awaited;
     const isResponse = (frame.type === "ack" || frame.type === "refused") && frame.room === awaited?.room && frame.n === awaited.n;
     if (isResponse || (awaited && this.#heardAt >= awaited.until)) this.#awaited = null;

@@ -1,16 +1,16 @@
 /** Decodes and checks frames. Ignores unknown fields; unknown types and invalid fields are errors. */
-import type { ClientFrame, ServerFrame } from "./wire.js";
+import type { ServerFrame } from "./wire.js";
 
 /** A frame that can't be decoded. */
 export class DecodeError extends Error {
   override name = "DecodeError";
 }
 
-type Check = (value: unknown, path: string) => void;
+export type Check = (value: unknown, path: string) => void;
 /** The checks of an object's fields. */
-type Shape = Record<string, Check>;
+export type Shape = Record<string, Check>;
 
-const fail = (path: string, wanted: string): never => {
+export const fail = (path: string, wanted: string): never => {
   throw new DecodeError(`${path}: expected ${wanted}`);
 };
 export const isObject = (value: unknown): value is Record<string, unknown> =>
@@ -20,52 +20,44 @@ export const isCount = (value: unknown, most = Infinity): value is number =>
   Number.isSafeInteger(value) && (value as number) >= 0 && (value as number) <= most;
 export const isId = (value: unknown): boolean => typeof value === "string" && /^[0-9a-f]{32}$/.test(value);
 
-const text: Check = (value, path) => {
+export const text: Check = (value, path) => {
   if (typeof value !== "string") fail(path, "text");
 };
-const flag: Check = (value, path) => {
+export const flag: Check = (value, path) => {
   if (typeof value !== "boolean") fail(path, "true or false");
 };
-const count: Check = (value, path) => {
+export const count: Check = (value, path) => {
   if (!isCount(value)) fail(path, "a whole number below 2^53");
 };
-const id: Check = (value, path) => {
+export const id: Check = (value, path) => {
   if (!isId(value)) fail(path, "32 hexadecimal digits");
 };
-const object = (value: unknown, path: string): Record<string, unknown> => (isObject(value) ? value : fail(path, "an object"));
+export const object = (value: unknown, path: string): Record<string, unknown> => (isObject(value) ? value : fail(path, "an object"));
 const oneOf =
   (...names: string[]): Check =>
   (value, path) => {
     if (!names.includes(value as string)) fail(path, names.join(" or "));
   };
-const maybe =
+export const maybe =
   (check: Check): Check =>
   (value, path) => {
     if (value !== undefined) check(value, path);
   };
-const listOf =
+export const listOf =
   (check: Check): Check =>
   (value, path) => {
     if (!Array.isArray(value)) return fail(path, "a list");
     value.forEach((item, index) => check(item, `${path}[${index}]`));
   };
-const fields =
+export const fields =
   (shape: Shape): Check =>
   (value, path) => {
     const given = object(value, path);
     for (const [name, check] of Object.entries(shape)) check(given[name], `${path}.${name}`);
   };
-const mapOf =
-  (key: Check, check: Check): Check =>
-  (value, path) => {
-    for (const [name, item] of Object.entries(object(value, path))) {
-      key(name, `${path} key`);
-      check(item, `${path}.${name}`);
-    }
-  };
 
 const role = oneOf("member", "admin", "owner");
-const status = oneOf("online", "away", "dnd", "invisible", "offline");
+export const status = oneOf("online", "away", "dnd", "invisible", "offline");
 const entry = fields({
   seq: count,
   at: count,
@@ -89,49 +81,6 @@ const limits = fields({
 });
 const rate = fields({ per_second: count, burst: count });
 const rates = fields({ frames: rate, sends: rate, opens: rate, history: rate, pings: rate });
-const historyFrom: Check = (value, path) => {
-  const [[name, seq] = [""], other] = Object.entries(object(value, path));
-  if (other || !["before", "after", "around"].includes(name)) fail(path, "before, after or around");
-  count(seq, `${path}.${name}`);
-};
-
-/** Frames of the client, by type. */
-export const CLIENT_SHAPES: Record<ClientFrame["type"], Shape> = {
-  identify: {
-    id: maybe(count),
-    token: maybe(text),
-    ticket: maybe(text),
-    client: maybe(text),
-    changes: maybe(flag),
-    latest: maybe(flag),
-    totals: maybe(flag),
-    previews: maybe(flag),
-    resume: maybe(mapOf(id, fields({ after: count, open: maybe(flag), incarnation: maybe(count), check: maybe(count) }))),
-  },
-  open: { id: count, room: id, after: maybe(count), incarnation: maybe(count), check: maybe(count) },
-  close: { id: count, room: id },
-  send: {
-    // Both may be missing: then the server numbers the message. The SDK always gives them.
-    room: id,
-    writer: maybe(id),
-    n: maybe(count),
-    kind: text,
-    target: maybe(count),
-    body: object,
-    seen: maybe(count),
-    traceparent: maybe(text),
-  },
-  history: { id: count, room: id, from: maybe(historyFrom), limit: maybe(count) },
-  view: { rooms: maybe(count), inbox: maybe(count), threads: maybe(count), known: maybe(listOf(text)) },
-  read: { room: id, seq: count },
-  typing: { room: id },
-  watch: { users: listOf(id) },
-  authors: { id: count, room: id, users: listOf(id) },
-  unwatch: { users: listOf(id) },
-  status: { status },
-  refresh: { id: count, token: text },
-  ping: { id: maybe(count) },
-};
 
 /** Frames of the server, by type. */
 export const SERVER_SHAPES: Record<ServerFrame["type"], Shape> = {
@@ -208,7 +157,7 @@ export const SERVER_SHAPES: Record<ServerFrame["type"], Shape> = {
   error: { id: maybe(count), code: text, message: text, room: maybe(id), retry_after_ms: maybe(count) },
 };
 
-function decode<T>(raw: string, shapes: Record<string, Shape>): T {
+export function decode<T>(raw: string, shapes: Record<string, Shape>): T {
   let value: unknown;
   try {
     value = JSON.parse(raw);
@@ -223,7 +172,5 @@ function decode<T>(raw: string, shapes: Record<string, Shape>): T {
 
 /** Decodes a frame of the server. */
 export const decodeServer = (raw: string): ServerFrame => decode<ServerFrame>(raw, SERVER_SHAPES);
-/** Decodes a frame of a client, for tests and fake servers. */
-export const decodeClient = (raw: string): ClientFrame => decode<ClientFrame>(raw, CLIENT_SHAPES);
 /** Checks a page of the log from REST. */
 export const checkPage: Check = fields(page);

@@ -2,6 +2,7 @@
  * The frames of the protocol as types. `decode.ts` checks them at run time, and tests compare both with the examples in
  * `protocol/fixtures/`, which the server's tests use, too.
  */
+import type { ERROR_CODES } from "./errorcodes.js";
 
 /** 32 lowercase hexadecimal digits. */
 export type Id = string;
@@ -95,36 +96,7 @@ export interface RoomChange {
   permissions?: RoomPermissions;
 }
 
-/** Why a request or message was refused. */
-export const ERROR_CODES = [
-  "invalid",
-  "unsupported",
-  "unauthenticated",
-  "expired",
-  "forbidden",
-  "not_found",
-  "not_a_member",
-  "banned",
-  "muted",
-  "blocked",
-  "disabled",
-  "taken",
-  "conflict",
-  "out_of_order",
-  "stored",
-  "unknown",
-  "rate_limited",
-  "overloaded",
-  "too_large",
-  "too_many",
-  "invite_invalid",
-  "unavailable",
-  "internal",
-  "encrypted",
-  "stale_keys",
-  "rejected",
-] as const;
-/** Later versions may add codes. */
+/** Why a request or message was refused. Later versions may add codes. */
 export type ErrorCode = (typeof ERROR_CODES)[number] | (string & {});
 /** Codes after which the same request may succeed later. */
 export const TRANSIENT_CODES: ReadonlySet<ErrorCode> = new Set(["rate_limited", "overloaded", "unavailable"]);
@@ -206,6 +178,8 @@ export interface ViewRequest {
   rooms?: number;
   inbox?: number;
   threads?: number;
+  /** A snapshot leaves out the threads that are read. */
+  only_unread_threads?: boolean;
   drafts?: boolean;
   later?: boolean;
   settings?: boolean;

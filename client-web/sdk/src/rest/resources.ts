@@ -240,6 +240,8 @@ export interface FollowedThread {
   unread: number;
   last: Entry;
   read_seq: Seq;
+  /** The unread replies that mention the user by name, and that only the thread shows. Missing if there are none. */
+  mention_seqs?: Seq[];
 }
 /** A message that mentions the user, or a reply or reaction to a message of the user. */
 export interface InboxItem {

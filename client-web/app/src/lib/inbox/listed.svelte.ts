@@ -1,5 +1,5 @@
-/** The inbox items of the view: the newest ones, and all that have a state. */
-import { isOnlyInThread, threadOf, type InboxState, type Seq } from "@rookery/sdk";
+/** The inbox items of the view: those that are kept new. With `showLists`, also the newest ones and those that are ticked off. */
+import { isOnlyInThread, threadOf, type Id, type InboxState, type Seq } from "@rookery/sdk";
 import { isEmbedded } from "../page/host.js";
 import { rookery } from "../state/client.js";
 import { listedEntry, onView } from "../state/view.js";
@@ -9,10 +9,13 @@ export interface ListedItem extends InboxState {
   has_state: boolean;
 }
 
+/** The read mark of a room or thread, if the view has it. */
+export const viewedMark = (room: Id, root: Seq | null): Seq | undefined =>
+  rookery.view.get<{ read_seq: Seq }>(root ? `threads/${room}/${root}` : `rooms/${room}`)?.read_seq;
+
 /** Whether an item has a state that makes a difference, as in `GET /v1/inbox/states`. An item before its read mark is done anyway. */
 export function overridesMark({ room, entry, unread, has_state }: ListedItem): boolean {
-  const place = rookery.view.get<{ read_seq: Seq }>(isOnlyInThread(entry) ? `threads/${room}/${threadOf(entry)}` : `rooms/${room}`);
-  return has_state && (unread || entry.seq > (place?.read_seq ?? 0));
+  return has_state && (unread || entry.seq > (viewedMark(room, isOnlyInThread(entry) ? threadOf(entry) : null) ?? 0));
 }
 
 class ListedInbox {

@@ -22,7 +22,7 @@ import {
   type ItemState,
   type Range,
 } from "./overrides.js";
-import { listedInbox, overridesMark, type ListedItem } from "./listed.svelte.js";
+import { listedInbox, overridesMark, viewedMark, type ListedItem } from "./listed.svelte.js";
 import { messagesIn } from "./spans.js";
 
 const COPY = "inbox-states";
@@ -77,7 +77,13 @@ class InboxStates {
       const rooms = new Set(changed.map((key) => key.split("/")[0]!));
       for (const room of rooms) this.#viewed.add(room);
       const states = [...items.values()].filter((item) => rooms.has(item.room) && overridesMark(item));
-      this.#confirm(states, isSnapshot ? undefined : rooms);
+      // Without the inbox, a snapshot has only the items that are kept new. A tick ends when its item is made new again.
+      const mayLack = ({ room, seq, root, isInRoom, unread }: ItemState) =>
+        !chat.rookery.view.shown.inbox &&
+        !unread &&
+        !items.has(`${room}/${seq}`) &&
+        seq > (viewedMark(room, isInRoom ? null : root) ?? Infinity);
+      this.#confirm(states, isSnapshot ? mayLack : ({ room }) => !rooms.has(room));
       if (this.#isLoaded) return;
       this.#isLoaded = true;
       // Messages may have come on the screen before their states were known.
@@ -213,13 +219,13 @@ class InboxStates {
       this.#viewed.delete(room);
       const { items } = await chat.rookery.rest.changeInbox(room, request);
       // The view may follow the response. If it has been faster, it may be newer.
-      if (!this.#viewed.has(room)) this.#confirm(items, new Set([room]));
+      if (!this.#viewed.has(room)) this.#confirm(items, (state) => state.room !== room);
     }
   }
 
-  /** Replaces the states of some rooms, or all. */
-  #confirm(items: readonly InboxState[], rooms?: ReadonlySet<Id>): void {
-    const others = read<ItemState>(COPY).filter(({ room }) => rooms && !rooms.has(room));
+  /** Replaces the confirmed states, except those that stay. */
+  #confirm(items: readonly InboxState[], stays: (state: ItemState) => boolean): void {
+    const others = read<ItemState>(COPY).filter(stays);
     const states = [...others, ...items.map((item) => stateOf(item.room, item.entry, me(), item.unread))];
     account.set(COPY, states.length ? states : null);
     this.#show();

@@ -12,6 +12,10 @@ export function isNewItem(
   return overrides?.isNew(room.id, entry) ?? entry.seq > (isOnlyInThread(entry) ? (thread?.read_seq ?? Infinity) : room.read_seq);
 }
 
+/** The new mentions that only a thread shows, without those that are kept new before its read mark. */
+export const newMentionsIn = ({ room, mention_seqs = [], read_seq }: FollowedThread, overrides: Overrides | undefined): Seq[] =>
+  mention_seqs.filter((seq) => seq > read_seq && overrides?.get(room, seq)?.unread !== false);
+
 /**
  * Whether the row of a thread's last reply stands for the thread. Once that is done, unread replies without a row need the thread's own.
  * `replies`: those that have rows.

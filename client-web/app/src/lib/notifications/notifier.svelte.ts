@@ -103,7 +103,7 @@ class Notifier {
   async #notify(id: Id, entries: readonly Entry[]): Promise<void> {
     const room = chat.rookery.room(id);
     const now = Date.now();
-    const isFollowed = (one: Entry) => !!chat.threads.find(id, threadOf(one) ?? 0);
+    const isFollowed = (one: Entry) => !!chat.threads.isFollowing(id, threadOf(one) ?? 0);
     const wanted = room ? entries.filter((one) => isWanted(one, room, notifications.of(id), chat.rookery.me, now, isFollowed(one))) : [];
     if (!room || !wanted.length || isSilent(now)) return;
     for (const entry of wanted) {

@@ -1,8 +1,9 @@
 /** Whether a room is shown as unread, and marking rooms as read without opening them. */
-import { isOnlyInThread, type FollowedThread, type ListedRoom } from "@rookery/sdk";
+import type { FollowedThread, ListedRoom } from "@rookery/sdk";
 import { words } from "../../texts/list.js";
 import { chat } from "../chat.svelte.js";
 import { inboxStates } from "../inbox/states.svelte.js";
+import { newMentionsIn } from "../inbox/threadnews.js";
 import { isThreadWanted } from "../notifications/attention.js";
 import { notifications } from "../notifications/notifications.svelte.js";
 import { settings } from "../settings/settings.svelte.js";
@@ -19,12 +20,9 @@ export function mutedMentions(room: ListedRoom): number {
 /** The threads of a muted room with an unread mention. Its row adds them to its mentions, because nothing else tells the user of them. */
 export function mutedThreadMentions({ id }: ListedRoom): number {
   if (!notifications.isMuted(id)) return 0;
-  return (
-    chat.threads.followed?.filter((thread) => {
-      const seq = thread.room === id && chat.threads.mentionsIn(thread).findLast(isOnlyInThread)?.seq;
-      return seq && (chat.overrides?.get(id, seq)?.unread ?? (thread.unread > 0 && seq > thread.read_seq));
-    }).length ?? 0
-  );
+  const unread = chat.threads.followed?.filter((thread) => thread.room === id && newMentionsIn(thread, chat.overrides).length) ?? [];
+  const kept = chat.overrides?.keptInThreads.filter(({ room, isMention }) => room === id && isMention) ?? [];
+  return new Set([...unread.map(({ root }) => root.seq), ...kept.map(({ root }) => root)]).size;
 }
 
 /** Whether a followed thread in a room has unread replies, also if the room is muted. */

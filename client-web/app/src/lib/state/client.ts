@@ -1,5 +1,5 @@
 /** The page's one client of the SDK. */
-import type { RookeryOptions } from "@rookery/sdk";
+import { Rookery, type RookeryOptions, type ViewLists } from "@rookery/sdk";
 import { host, isEmbedded, isInbox } from "../page/host.js";
 import { server } from "../page/place.js";
 import { loadShell } from "../page/shell.js";
@@ -9,10 +9,19 @@ import { ReturningClient } from "./returning.js";
 export const sending: Pick<RookeryOptions, "lastSeen"> = {};
 const lastSeen: RookeryOptions["lastSeen"] = (room, message) => sending.lastSeen?.(room, message);
 
-/** How many inbox items and threads the view begins with. Further ones come from REST. */
+/** How many inbox items and threads the view has at most. Further ones come from REST. */
 export const LISTED = { inbox: 50, threads: 100 };
+/** What every screen needs. The inbox and the threads that are read cost the database several reads for each of their rooms. */
+export const BASIC_LISTS: ViewLists = {
+  threads: LISTED.threads,
+  only_unread_threads: true,
+  drafts: true,
+  later: true,
+  settings: true,
+  keeps: true,
+};
 
-export const rookery = new ReturningClient(
+export const rookery = new (isEmbedded ? Rookery : ReturningClient)(
   isEmbedded
     ? { server, rooms: isInbox ? "recent" : "opened", token: () => host.token(), lastSeen }
     : {
@@ -21,7 +30,7 @@ export const rookery = new ReturningClient(
         previews: true,
         deviceLabel: deviceLabel(),
         spread: true,
-        view: { ...LISTED, drafts: true, later: true, settings: true, keeps: true },
+        view: BASIC_LISTS,
         lastSeen,
         encryption: async () => (await loadShell()).loadEncryption(),
         resolveGroups: async (message, names) => (await loadShell()).expandGroups(message, names),

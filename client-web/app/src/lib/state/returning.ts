@@ -1,4 +1,4 @@
-/** A client that starts from the view of the last visit: the server sends what has changed, and the list of rooms needs no request. */
+/** A client that starts from its view, so that the list of rooms needs no request. */
 import { Rookery } from "@rookery/sdk";
 
 /** The rooms of a view with the option `rooms: "recent"`. A user who has so many may have more, which only REST lists. */
@@ -8,7 +8,7 @@ export class ReturningClient extends Rookery {
   /** `start` calls this before it connects. If the first attempt to connect fails, REST may still work. */
   override async loadRooms(): Promise<void> {
     const { view, connection } = this;
-    const hasAllRooms = () => view.state.items.size > 0 && view.under("rooms/").size < VIEW_ROOMS;
+    const hasAllRooms = () => view.under("rooms/").size < VIEW_ROOMS;
     if (connection.state === "offline" && hasAllRooms()) {
       const stops: (() => void)[] = [];
       await new Promise<unknown>((resolve) => {

@@ -1,7 +1,7 @@
 /** What is unread, and how much of it concerns the user. */
-import { isOnlyInThread, type Id, type ListedRoom, type Seq } from "@rookery/sdk";
+import { isMentioned, isOnlyInThread, type Id, type ListedRoom, type Seq } from "@rookery/sdk";
 import { keyOf, type Overrides } from "../inbox/overrides.js";
-import { isCovered, isNewItem } from "../inbox/threadnews.js";
+import { isCovered, isNewItem, newMentionsIn } from "../inbox/threadnews.js";
 import { countWanted, isThreadWanted } from "../notifications/attention.js";
 import { notifications } from "../notifications/notifications.svelte.js";
 import { MarkedCounts } from "../rooms/marks.svelte.js";
@@ -36,11 +36,13 @@ class Unread {
     for (const followed of threads.followed ?? []) {
       const [thread, room] = [overrides?.withTicks(followed) ?? followed, roomList.room(followed.room)];
       if (!room || !thread.unread) continue;
-      const mentions = threads.mentionsIn(thread).map((entry) => ({ ...entry, isNew: isNewItem(entry, room, thread, overrides) }));
-      // A mention may have been deleted unheard.
-      for (const { seq } of mentions.filter((one) => one.isNew && isOnlyInThread(one)).slice(-thread.unread))
-        rows.set(keyOf({ room: room.id, seq }), room.id);
-      if (isThreadWanted(thread, room, session.me?.id ?? "") && !isCovered(thread.last.seq, thread.unread, mentions))
+      const [{ last }, me] = [thread, session.me?.id ?? ""];
+      const mentions = newMentionsIn(thread, overrides).map((seq) => ({ seq, isNew: true }));
+      for (const { seq } of mentions) rows.set(keyOf({ room: room.id, seq }), room.id);
+      // The last reply also has a row if it is done, or if the room shows it.
+      if (isMentioned(me, last) && mentions.at(-1)?.seq !== last.seq)
+        mentions.push({ seq: last.seq, isNew: !isOnlyInThread(last) && isNewItem(last, room, thread, overrides) });
+      if (isThreadWanted(thread, room, me) && !isCovered(last.seq, thread.unread, mentions))
         rows.set(`thread ${room.id} ${thread.root.seq}`, room.id);
     }
     return [...rows.values()].filter((room) => roomList.room(room) && !notifications.isMuted(room)).length;

@@ -18,6 +18,12 @@ export const keyOf = ({ room, root }: FollowedThread): string => `${room}/${root
 export const merged = (known: readonly FollowedThread[], told: readonly FollowedThread[]): FollowedThread[] =>
   [...new Map([...known, ...told].map((thread) => [keyOf(thread), thread])).values()].sort((a, b) => b.last.at - a.last.at);
 
+/** What remains of the earlier threads after a snapshot of only the unread ones. `isCut`: that snapshot lacks some unread threads. */
+export const asRead = (earlier: readonly FollowedThread[], isCut: boolean): FollowedThread[] =>
+  earlier
+    .filter(({ unread }) => !(isCut && unread))
+    .map((thread) => (thread.unread ? { ...thread, unread: 0, mention_seqs: [], read_seq: thread.last.seq } : thread));
+
 /** The threads as they will be when the server has these changes. */
 export function withChanges(threads: readonly FollowedThread[], changes: readonly ThreadChange[]): FollowedThread[] {
   return threads.flatMap((thread) => {

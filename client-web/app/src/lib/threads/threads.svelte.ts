@@ -1,7 +1,6 @@
 /** The threads that the user follows: those of the view, and further ones on request. */
-import { threadOf, type Entry, type FollowedThread, type Id, type Rookery, type Seq } from "@rookery/sdk";
+import type { FollowedThread, Id, Rookery, Seq } from "@rookery/sdk";
 import { untrack } from "svelte";
-import { listedInbox } from "../inbox/listed.svelte.js";
 import { isEmbedded } from "../page/host.js";
 import { preferences } from "../settings/preferences.svelte.js";
 import { LISTED } from "../state/client.js";
@@ -9,16 +8,18 @@ import { kept } from "../state/kept.svelte.js";
 import { messages } from "../state/messages.js";
 import { listedEntry, onView } from "../state/view.js";
 import { Lane } from "../storage/queue.svelte.js";
-import { keyOf, merged, withChanges, type ThreadChange } from "./followed.js";
+import { asRead, keyOf, merged, withChanges, type ThreadChange } from "./followed.js";
 
 /** The preference that says after which entry the user has marked a thread as unread. The server's read marks never go back. */
 const markName = (room: Id, root: Seq): string => `thread_unread.${room}.${root}`;
+/** The preference that says that the user follows a thread. A new device could not tell that from a view of only the unread ones. */
+const FOLLOWS_ANY = "follows-threads";
 
 /** See the top of this file. */
 export class Threads {
   /** Those of the view, by their keys there. Null until the first snapshot. */
   #viewed = $state.raw<ReadonlyMap<string, FollowedThread> | null>(null);
-  /** Those beyond the view's limit. A thread that changes enters the view. */
+  /** Those that the view lacks, because they are read or beyond its limit. A thread that gets a reply enters the view. */
   #older = $state.raw<readonly FollowedThread[]>([]);
   /** What the user has read on this page, until the view has it. */
   #seen = $state.raw<ReadonlyMap<string, ThreadChange>>(new Map());
@@ -38,7 +39,7 @@ export class Threads {
       return isMarked && !thread.unread ? { ...thread, unread: 1 } : thread;
     }) ?? null,
   );
-  readonly hasAny: boolean = $derived(!!this.followed?.length);
+  readonly hasAny: boolean = $derived(!!this.followed?.length || FOLLOWS_ANY in preferences.values);
   /** The cursor for `loadMore`: undefined for the first page, and null if all threads are loaded. */
   #next = $state<string | null | undefined>(null);
   /** The user follows more threads than the server lists. */
@@ -52,10 +53,15 @@ export class Threads {
         return { ...thread, root: listedEntry(room, root), last: listedEntry(room, last) };
       };
       const isNew = new Set(changed);
+      const [isCut, lacksRead] = [threads.size >= LISTED.threads, rookery.view.shown.only_unread_threads];
+      if (isSnapshot) {
+        this.#older = lacksRead ? asRead(this.toKeep ?? [], isCut).filter((thread) => !threads.has(keyOf(thread))) : [];
+        this.#next = isCut || lacksRead ? undefined : null;
+      } else this.#older = this.#older.filter((thread) => !isNew.has(keyOf(thread)));
       this.#viewed = new Map([...threads].map(([key, thread]) => [key, (!isNew.has(key) && this.#viewed?.get(key)) || listed(thread)]));
-      this.#older = isSnapshot ? [] : this.#older.filter((thread) => !isNew.has(keyOf(thread)));
       this.#seen = new Map([...this.#seen].filter(([key, { read = 0 }]) => read > (threads.get(key)?.read_seq ?? 0)));
-      if (isSnapshot) this.#next = threads.size < LISTED.threads ? null : undefined;
+      // A moment later, when the preferences have the same snapshot.
+      if (threads.size || !lacksRead) queueMicrotask(() => this.#noteFollowing());
     });
   }
 
@@ -79,7 +85,7 @@ export class Threads {
     }
   }
 
-  /** Loads a thread that may be beyond the view's limit if the user follows it, so that `find` knows it. */
+  /** Loads a thread that the view may lack if the user follows it, so that `find` knows it. */
   need(room: Id, root: Seq): void {
     if (this.hasMore && !this.find(room, root)) this.#add(() => this.rookery.rest.findFollowedThreads({ room, root })).catch(() => {});
   }
@@ -141,10 +147,11 @@ export class Threads {
     this.#lane.add([{ room, root, following }], () => `${room}.${root}.following`);
   }
 
-  /** Whether the user follows a thread, if the list or a waiting change says so. */
+  /** Whether the user follows a thread, if the view or a waiting change says so. Without a connection, the earlier list counts, too. */
   isFollowing(room: Id, root: Seq): boolean | undefined {
     const waiting = this.#lane.changes.find((change) => change.room === room && change.root === root && change.following !== undefined);
-    return waiting?.following ?? (this.find(room, root) && true);
+    const isListed = !!this.find(room, root) && (!this.rookery.view.isCurrent || this.#viewed?.has(`${room}/${root}`));
+    return waiting?.following ?? (isListed || undefined);
   }
 
   /** A thread, if it is loaded, the user follows it, and it has replies. */
@@ -152,13 +159,9 @@ export class Threads {
     return this.#known?.find((thread) => thread.room === room && thread.root.seq === root);
   }
 
-  /** The replies that mention the user, oldest first. The server counts no mentions in threads, so these are the inbox's. */
-  mentionsIn({ room, root }: FollowedThread): Entry[] {
-    const listed = [...kept.inbox, ...(listedInbox.items ?? [])].flatMap((item) =>
-      item.room === room && item.kind === "mention" && threadOf(item.entry) === root.seq ? item.entry : [],
-    );
-    const all = new Map(listed.map((entry) => [entry.seq, entry]));
-    return [...all.values()].filter((entry) => !(messages.lastKnown(room, entry) ?? { masked: true }).masked).sort((a, b) => a.seq - b.seq);
+  #noteFollowing(): void {
+    const followsAny = !!this.#viewed?.size;
+    if (followsAny !== FOLLOWS_ANY in preferences.values) preferences.change({ [FOLLOWS_ANY]: followsAny || null });
   }
 
   /** The view may follow after the change has left the queue. */

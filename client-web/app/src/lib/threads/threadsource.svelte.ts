@@ -1,6 +1,7 @@
 /** The messages and the read mark of a thread, for its message list. */
-import type { Id, Seq, Timeline } from "@rookery/sdk";
+import { threadOf, type Id, type Seq, type Timeline } from "@rookery/sdk";
 import { chat } from "../chat.svelte.js";
+import { kept } from "../state/kept.svelte.js";
 import { isBlocked } from "../state/people.svelte.js";
 import { firstSince } from "../timeline/dates.js";
 import { withKnownReplies } from "../timeline/offline.js";
@@ -30,7 +31,8 @@ export class ThreadSource implements Source {
     const { past, failed } = this.pages;
     if (!failed || past) return this.pages.shown(this.timeline());
     const thread = chat.threads.find(this.room, this.root);
-    const listed = thread ? [thread.root, ...chat.threads.mentionsIn(thread), thread.last] : [];
+    const mentions = kept.inbox.flatMap(({ room, entry }) => (room === this.room && threadOf(entry) === this.root ? entry : []));
+    const listed = thread ? [thread.root, ...mentions, thread.last] : mentions;
     const shown = withKnownReplies(
       threadInRoom(this.root, chat.log(this.room).shown(this.timeline())),
       listed.map((entry) => chat.messages.lastKnown(this.room, entry)),
