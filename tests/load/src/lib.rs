@@ -1,4 +1,4 @@
-//! The REST requests that the web client makes when it connects and when it reconnects.
+//! The REST requests that the web client makes and the view that it asks for, when it connects and when it reconnects.
 //!
 //! `tests/load/web-client.json` lists them, together with the frames of each step of a short script. A browser test compares that file with the
 //! real web client.
@@ -16,50 +16,61 @@ use flate2::read::GzDecoder;
 use http_body_util::BodyExt;
 use hyper::{Request, Uri, client::conn::http1, header};
 use hyper_util::rt::TokioIo;
-use protocol::{RoomId, Seq, UserId};
+use protocol::{
+    RoomId, Seq, UserId,
+    view::{ViewChanges, ViewRequest},
+};
 use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::Value;
 use tokio::{task::JoinSet, time::sleep};
 
-/// Most users that a page watches, and whose profiles it requests.
+/// Most users that a page watches.
 const MOST_USERS: usize = 100;
 /// Wait after a refusal that names none.
 const RETRY_MS: u64 = 500;
 
-/// What each step sends: requests as `METHOD PATH`, and frames as their type, followed by their fields that are `true`.
+/// What each step sends: requests as `METHOD PATH`, and frames as their type, followed by their fields that are `true`. `view` has
+/// the fields of the request for a view, as `name=value`.
 pub static PROFILE: LazyLock<HashMap<&str, Vec<&str>>> =
     LazyLock::new(|| serde_json::from_str(include_str!("../web-client.json")).expect("a test reads it"));
 
-/// What one tab of the web client has loaded over REST.
+/// The view that the web client asks for. It names no tags, so each connection gets all items. The server reads the same for both.
+///
+/// # Panics
+/// If the profile is invalid.
+pub fn view_request() -> ViewRequest {
+    let field = |line: &&str| {
+        let (name, value) = line.split_once('=')?;
+        Some((name.to_owned(), value.parse::<Value>().ok()?))
+    };
+    let fields = PROFILE["view"].iter().map(field).collect::<Option<Value>>();
+    let request = fields.and_then(|fields| ViewRequest::deserialize(fields).ok()).expect("a test reads it");
+    ViewRequest { known: Some(Vec::new()), ..request }
+}
+
+/// What one tab of the web client has loaded.
 #[derive(Debug, Clone)]
 pub struct WebPage {
     open_room: RoomId,
     is_loaded: bool,
     /// The requests of an unfinished load that have succeeded.
     answered: usize,
-    /// The first page of the room list.
-    pub rooms: Vec<ListedRoom>,
     /// The users on the page: its own, the peers of direct rooms, and the authors in the open room.
     users: BTreeSet<UserId>,
-}
-
-/// A room of the room list.
-#[derive(Debug, Clone, Deserialize)]
-pub struct ListedRoom {
-    /// The room.
-    pub id: RoomId,
-    /// Its newest entry.
-    #[serde(default)]
-    pub head: Seq,
-    /// The user's read mark.
-    #[serde(default)]
-    pub read_seq: Seq,
 }
 
 impl WebPage {
     /// A page that shows this room, and has loaded nothing yet.
     pub fn new(open_room: RoomId) -> Self {
-        Self { open_room, is_loaded: false, answered: 0, rooms: Vec::new(), users: BTreeSet::new() }
+        Self { open_room, is_loaded: false, answered: 0, users: BTreeSet::new() }
+    }
+
+    /// Takes the peers of the direct rooms in a snapshot. Returns the read mark of the open room, if that is among its items.
+    pub fn show(&mut self, ViewChanges { items, .. }: &ViewChanges) -> Option<Seq> {
+        for room in items.values().filter(|item| item["visibility"] == "direct") {
+            self.add_users(&room["people"], "");
+        }
+        items.get(&format!("rooms/{}", self.open_room))?["read_seq"].as_u64()
     }
 
     /// The users whom the page watches.
@@ -93,20 +104,12 @@ impl WebPage {
         match route.split_once('?').map_or(route, |(route, _)| route) {
             "/v1/sessions/refresh" if http.rest.session().refresh_token.is_none() => {}
             "/v1/sessions/refresh" => _ = http.rest.refresh().await?,
-            "/v1/me/rooms" => {
-                let page: Value = http.call(method, &path, None).await?.parse()?;
-                self.rooms = Vec::deserialize(&page["items"])?;
-                self.add_users(&page["items"], "/peer/id");
-            }
             "/v1/rooms/{room}/timeline" => {
-                let page: Value = http.call(method, &path, None).await?.parse()?;
+                let page: Value = http.call(method, &path).await?.parse()?;
                 self.add_users(&page["items"], "/from");
             }
-            "/v1/users/query" => {
-                http.call(method, &path, Some(json!({ "ids": self.users() }))).await?.parse::<Value>()?;
-            }
             route => {
-                let answer = http.call(method, &path, None).await?;
+                let answer = http.call(method, &path).await?;
                 // A server without file storage has no uploads.
                 if !(answer.status == 404 && route.ends_with("/uploads")) {
                     answer.parse::<Value>()?;
@@ -139,9 +142,9 @@ impl<'a> HttpConnection<'a> {
         Ok(Self { rest, sender, _task: task })
     }
 
-    async fn call(&mut self, method: &str, path: &str, body: Option<Value>) -> Result<Answer> {
+    async fn call(&mut self, method: &str, path: &str) -> Result<Answer> {
         loop {
-            let answer = self.call_once(method, path, body.as_ref()).await?;
+            let answer = self.call_once(method, path).await?;
             if !matches!(answer.status, 429 | 503) {
                 return Ok(answer);
             }
@@ -151,7 +154,7 @@ impl<'a> HttpConnection<'a> {
         }
     }
 
-    async fn call_once(&mut self, method: &str, path: &str, body: Option<&Value>) -> Result<Answer> {
+    async fn call_once(&mut self, method: &str, path: &str) -> Result<Answer> {
         let url: Uri = (self.rest.server().url() + path).parse()?;
         let request = Request::builder()
             .method(method)
@@ -159,8 +162,7 @@ impl<'a> HttpConnection<'a> {
             .header(header::HOST, url.authority().context("no host")?.as_str())
             .header(header::AUTHORIZATION, format!("Bearer {}", self.rest.current_session().access_token))
             .header(header::ACCEPT_ENCODING, "gzip")
-            .header(header::CONTENT_TYPE, "application/json")
-            .body(body.map(Value::to_string).unwrap_or_default())?;
+            .body(String::new())?;
         self.sender.ready().await?;
         let (head, body) = self.sender.send_request(request).await?.into_parts();
         let bytes = body.collect().await?.to_bytes();

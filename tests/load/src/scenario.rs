@@ -192,7 +192,7 @@ impl RunOptions {
         let latency = trial.latency("delivery");
         let latency = if self.scenario == Scenario::Ceiling { latency.p95 } else { latency.p99 };
         let answered = trial.counts.answered as f64 >= ANSWERED * trial.counts.sent as f64;
-        // Otherwise a server would pass by refusing read marks and previews.
+        // Otherwise a server would pass by refusing read marks.
         let is_served = !self.plan_options.web_client || trial.counts.errors == 0;
         answered && is_served && latency <= self.bound() && trial.counts.lost_connections == 0
     }

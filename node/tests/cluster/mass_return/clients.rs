@@ -1,5 +1,5 @@
-//! A client of the SDK for each person, which checks the counts that it is told, and the REST requests of the web client, whose room
-//! list is checked, too. They run in several processes.
+//! A client of the SDK for each person, which checks the counts in its view, and the REST requests of the web client.
+//! They run in several processes.
 //! A process reads [`Order`]s, and answers each with a [`Tally`].
 
 use std::{
@@ -14,22 +14,17 @@ use std::{
 };
 
 use client::{
-    Client, Rest, Settings,
+    Client, Rest,
     net::{Server as Address, Stream},
     observe::{Observed, Observer},
     rest::{Person, Refusal, SignedIn},
 };
-use protocol::{ClientFrame, DeviceId, RoomId, ServerFrame, server::Head};
-use rookery_test_support::Random;
+use protocol::{ClientFrame, DeviceId, RoomId, ServerFrame};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use serde::{Deserialize, Serialize};
-use tokio::{
-    net::TcpStream,
-    sync::Notify,
-    task::JoinSet,
-    time::{Instant, sleep},
-};
-use web_page::WebPage;
+use serde_json::Value;
+use tokio::{net::TcpStream, sync::Notify, task::JoinSet, time::sleep};
+use web_page::{WebPage, view_request};
 
 use super::layout::{ROOMS, Room, user};
 use crate::support::Server;
@@ -158,9 +153,9 @@ async fn a_process() {
                         resumed: Notify::new(),
                     });
                     pages.spawn(load_pages(tab.clone(), rest.clone()));
-                    let settings = Settings::new(rest, Random(person as u64).writer());
-                    let observer = observer(tab, round.clone());
-                    let client = Client::start_observed(settings, Instant::now(), observer);
+                    let builder =
+                        Client::builder(rest).view(view_request()).observer(observer(tab, round.clone()));
+                    let client = builder.start().unwrap();
                     client.open(Room::opened_by(person).id());
                     clients.push(client);
                 }
@@ -233,7 +228,7 @@ async fn load_pages(tab: Arc<Tab>, rest: Rest) {
     let mut page = WebPage::new(Room::opened_by(tab.person).id());
     loop {
         let problem = match page.load(&rest, || tab.tally.lock().unwrap().responses += 1).await {
-            Ok(()) => wrong_room(&page, tab.person),
+            Ok(()) => None,
             Err(error) if error.is::<Refusal>() => Some(format!("{error:#}")),
             Err(_) => {
                 sleep(RETRY).await;
@@ -248,15 +243,11 @@ async fn load_pages(tab: Arc<Tab>, rest: Rest) {
     }
 }
 
-/// The first room that the list lacks, or has with a wrong head or read mark.
-fn wrong_room(page: &WebPage, person: usize) -> Option<String> {
-    (0..ROOMS).map(|slot| Room::of(person, slot)).find_map(|room| {
-        let id = room.id();
-        let listed = page.rooms.iter().find(|listed| listed.id == id);
-        let expected = (room.head(), room.head() - room.unread(person));
-        (listed.map(|listed| (listed.head, listed.read_seq)) != Some(expected))
-            .then(|| format!("{room:?} is listed as {listed:?}"))
-    })
+/// Whether an item of a view has the head, the read mark and the counts of a person's room.
+fn is_right(item: &Value, room: Room, person: usize) -> bool {
+    let (head, unread) = (room.head(), room.unread(person));
+    let expected = [("head", head), ("read_seq", head - unread), ("unread", unread), ("mentions", 0)];
+    expected.into_iter().all(|(name, value)| item.get(name).is_none_or(|told| told == value))
 }
 
 fn observer(tab: Arc<Tab>, round: Arc<AtomicUsize>) -> Observer {
@@ -287,16 +278,17 @@ fn observer(tab: Arc<Tab>, round: Arc<AtomicUsize>) -> Observer {
                 Some(room) if opened.head == room.head() => connection.told |= 1 << room.slot,
                 _ => problem = Some(format!("{opened:?} is wrong")),
             },
-            Observed::Received(ServerFrame::Heads(heads)) => {
-                for told @ Head { room, head, unread, mentions, .. } in &heads.rooms {
-                    match room_of(*room) {
-                        Some(room)
-                            if (*head, *unread, *mentions) == (room.head(), room.unread(person), 0) =>
-                        {
-                            connection.told |=
-                                u64::from(room.slot != Room::opened_by(person).slot) << room.slot;
+            Observed::Received(ServerFrame::View(changes)) => {
+                let updates = changes.updates.iter().map(|(key, fields)| (key, fields.clone().into()));
+                for (key, item) in changes.items.iter().map(|(key, item)| (key, item.clone())).chain(updates)
+                {
+                    let Some(id) = key.strip_prefix("rooms/") else { continue };
+                    match room_of(id.parse().unwrap()) {
+                        Some(room) if is_right(&item, room, person) => {
+                            let is_closed = room.slot != Room::opened_by(person).slot;
+                            connection.told |= u64::from(is_closed && item["head"].is_u64()) << room.slot;
                         }
-                        _ => problem = Some(format!("{told:?} is wrong")),
+                        _ => problem = Some(format!("{item} is wrong")),
                     }
                 }
             }

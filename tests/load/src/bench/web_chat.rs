@@ -1,4 +1,4 @@
-//! The cost of a message among users of the web client, with the typing, read marks and previews that it causes. Servers take alternating
+//! The cost of a message among users of the web client, with the typing, read marks and items of views that it causes. Servers take alternating
 //! rounds with the same schedule.
 
 use std::{rc::Rc, time::Duration};

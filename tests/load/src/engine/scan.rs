@@ -3,13 +3,11 @@
 use std::sync::LazyLock;
 
 use memchr::memmem::Finder;
-use protocol::{Body, RoomId, Seq, UserId};
+use protocol::{Body, Seq, UserId};
 use serde_json::json;
 
 /// The beginning of every `entries` frame; the id of the room follows.
 const HEAD: &[u8] = br#"{"type":"entries","room":""#;
-/// The same for `latest` frames.
-const LATEST: &[u8] = br#"{"type":"latest","room":""#;
 const ID_CHARS: usize = 32;
 
 static ENTRY: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new(br#"{"seq":"#));
@@ -64,12 +62,6 @@ impl MessageFormat {
 /// The room id of an `entries` frame, and the rest of it; `None` for other frames.
 pub(crate) fn entries(payload: &[u8]) -> Option<(&[u8; ID_CHARS], &[u8])> {
     payload.strip_prefix(HEAD)?.split_first_chunk()
-}
-
-/// The room of a `latest` frame, and its newest entry; `None` for other frames.
-pub(crate) fn latest(payload: &[u8]) -> Option<(RoomId, Seq)> {
-    let (id, rest) = payload.strip_prefix(LATEST)?.split_at_checked(ID_CHARS)?;
-    Some((str::from_utf8(id).ok()?.parse().ok()?, each(rest).last().map_or(0, |(seq, _)| seq)))
 }
 
 /// The `type` of a frame.

@@ -4,6 +4,7 @@ mod joined_room;
 mod peer;
 mod web_client;
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use client::send_queue::{SendQueue, Verdict};
@@ -95,8 +96,6 @@ enum RequestPurpose {
     Page,
     /// A page that fills a gap.
     Gap(RoomId),
-    /// The newest entries of a closed room.
-    Preview,
 }
 
 impl UserSession {
@@ -127,7 +126,7 @@ impl UserSession {
         self.pending_requests.clear();
         self.requests.clear();
         (self.connecting_since, self.end) = (Some(now), None);
-        let mut resume = self.web.as_ref().map(WebClient::resume).unwrap_or_default();
+        let mut resume = BTreeMap::new();
         for joined in &mut self.rooms {
             if let Some((after, incarnation)) = joined.stream.position() {
                 joined.stream.phase = StreamPhase::Opening;
@@ -142,7 +141,7 @@ impl UserSession {
         for room in fresh.map(|joined| joined.stream.room).collect::<Vec<_>>() {
             self.open(room);
         }
-        self.requests.extend(self.web.as_ref().map(WebClient::watch));
+        self.web.iter_mut().for_each(WebClient::connecting);
         if self.peer.as_ref().is_some_and(PeerAdapter::has_no_handshake) {
             self.subscribed();
         }
@@ -248,7 +247,7 @@ impl UserSession {
     /// The user has joined a room. The web client keeps it closed.
     pub(crate) fn joined(&mut self, index: usize, room: RoomId) {
         if let Some(web) = &mut self.web {
-            return web.add_room(index, room);
+            return web.add_room(index);
         }
         self.rooms.push(JoinedRoom::new(index, room));
         self.open(room);
@@ -337,7 +336,7 @@ impl UserSession {
             let has_own = joined.is_some_and(|joined| joined.entries(rest, now, self.checks, recorder));
             return has_own || self.web.as_ref().is_some_and(WebClient::has_no_read_due);
         }
-        if self.web.as_mut().is_some_and(|web| web.consumes(payload)) {
+        if self.web.as_ref().is_some_and(|web| web.consumes(payload)) {
             return false;
         }
         match Encoding::Json.decode_server(payload) {
@@ -354,7 +353,9 @@ impl UserSession {
             ServerFrame::Closed(closed) => self.closed(&closed, recorder),
             ServerFrame::Gap(gap) => self.gap(&gap, now, recorder),
             ServerFrame::Page(page) => self.paged(&page, now, recorder),
-            ServerFrame::Heads(heads) => self.web.iter_mut().for_each(|web| web.heads(&heads.rooms, now)),
+            ServerFrame::View(changes) => {
+                self.requests.extend(self.web.as_mut().and_then(|web| web.snapshot(&changes)))
+            }
             ServerFrame::Ack(ack) => {
                 self.answered(ack.room, ack.writer, now, recorder, |sends| sends.acked(ack));
             }
@@ -439,10 +440,7 @@ impl UserSession {
 
     fn paged(&mut self, page: &server::Page, now: u64, recorder: &mut RunRecorder) {
         let Some(pending) = self.take_request(page.id) else { return };
-        if let (RequestPurpose::Preview, Some(web)) = (pending.purpose, &mut self.web) {
-            web.previewed(page.room, page.head);
-        }
-        if matches!(pending.purpose, RequestPurpose::Page | RequestPurpose::Preview) {
+        if matches!(pending.purpose, RequestPurpose::Page) {
             return recorder.stats.record(LatencyKind::Page, now.saturating_sub(pending.at));
         }
         let Some(joined) = self.room(page.room) else {

@@ -65,7 +65,7 @@ pub(crate) struct PlanOptions {
     /// How many times `--rate` is sent in an `overload`. Default: 2.
     #[arg(long, value_parser = overload_factor)]
     pub(crate) factor: Option<f64>,
-    /// Users behave like the web client: they load its page, have one room open, and send typing, read marks and requests for previews.
+    /// Users behave like the web client: they load its page, have one room open, and send typing and read marks.
     #[arg(long)]
     pub(crate) web_client: bool,
 }

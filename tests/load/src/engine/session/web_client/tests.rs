@@ -24,6 +24,7 @@ const OPEN: RoomId = RoomId::from_u128(1);
 const CLOSED: RoomId = RoomId::from_u128(2);
 const OTHER: RoomId = RoomId::from_u128(3);
 const USER: &str = "00000000000000000000000000000009";
+const PEER: &str = "0000000000000000000000000000000a";
 const SECOND: u64 = 1_000_000;
 const PATIENCE: Duration = Duration::from_secs(30);
 
@@ -44,14 +45,9 @@ fn signed_in() -> Value {
     json!({ "user": { "id": USER, "name": "ada" }, "device": USER, "access_token": "a", "refresh_token": "r" })
 }
 
-fn listed(room: RoomId) -> Value {
-    json!({ "id": room, "head": 10, "read_seq": 10 })
-}
-
 fn respond(request: &str) -> (u16, Value) {
     match request {
         "POST /v1/sessions/refresh" => (200, signed_in()),
-        "GET /v1/me/rooms?limit=100" => (200, json!({ "items": ([OPEN, CLOSED, OTHER].map(listed)) })),
         _ => (200, json!({})),
     }
 }
@@ -118,6 +114,9 @@ impl Fixture {
         self.receive(&format!(
             r#"{{"type":"opened","room":"{OPEN}","incarnation":1,"durability":"durable","head":{head},"after":{head},"role":"member"}}"#
         ));
+        let direct = json!({ "visibility": "direct", "people": [PEER] });
+        let items = json!({ format!("rooms/{OPEN}"): { "read_seq": 10 }, format!("rooms/{OTHER}"): direct });
+        self.receive(&format!(r#"{{"type":"view","items":{items},"complete":true}}"#));
     }
 
     fn receive(&mut self, frame: &str) {
@@ -129,12 +128,6 @@ impl Fixture {
         self.receive(&format!(
             r#"{{"type":"{kind}","room":"{room}","entries":[{{"seq":{seq},"body":{body}}}]}}"#
         ));
-    }
-
-    fn head(&mut self, room: RoomId, head: Seq) {
-        self.receive(
-            &json!({ "type": "heads", "rooms": [{ "room": room, "head": head, "unread": 1 }] }).to_string(),
-        );
     }
 
     /// Sends a message, and receives it at `seq`. Returns the frames.
@@ -166,7 +159,8 @@ impl Fixture {
 }
 
 fn notation(frame: &Value) -> String {
-    let features = frame.as_object().unwrap().iter().filter(|(_, value)| **value == true);
+    let features =
+        frame.as_object().unwrap().iter().filter(|(name, value)| **value == true || *name == "view");
     features.fold(frame["type"].as_str().unwrap().to_owned(), |line, (name, _)| format!("{line} {name}"))
 }
 
@@ -180,7 +174,7 @@ async fn the_profile_sends_what_its_file_lists() {
     fixture.assert_step("message in the open room", Vec::new());
 
     fixture.entry("latest", CLOSED, 11, &json!({}));
-    fixture.head(CLOSED, 11);
+    fixture.receive(&format!(r#"{{"type":"view","updates":{{"rooms/{CLOSED}":{{"head":11}}}}}}"#));
     fixture.assert_step("message in a closed room", Vec::new());
 
     let frames = fixture.send(12);
@@ -189,7 +183,7 @@ async fn the_profile_sends_what_its_file_lists() {
     fixture.session.lost(fixture.now, &mut fixture.recorder);
     fixture.connect(12).await;
     fixture.assert_step("reconnect", Vec::new());
-    assert_eq!(PROFILE.len(), 5, "the file has a step that this script lacks");
+    assert_eq!(PROFILE.len(), 6, "the file has a step that this script lacks");
 }
 
 #[tokio::test]
@@ -214,37 +208,18 @@ async fn an_own_message_replaces_a_waiting_read_mark_and_typing_is_limited() {
 }
 
 #[tokio::test]
-async fn previews_that_latest_has_not_covered_are_requested_one_at_a_time() {
-    let mut fixture = Fixture::connected().await;
-    fixture.entry("latest", CLOSED, 11, &json!({}));
-    fixture.head(CLOSED, 12);
-    fixture.head(OTHER, 30);
-    assert!(fixture.frames_within(PREVIEW_AFTER - 1).is_empty());
-    let mut limits = Vec::new();
-    for _ in 0..2 {
-        let [history] = &fixture.frames_within(PREVIEW_AFTER)[..] else { panic!("one request is due") };
-        limits.push((history["room"].to_string(), history["limit"].as_u64()));
-    }
-    limits.sort();
-    assert_eq!(limits, [(json!(CLOSED).to_string(), Some(10)), (json!(OTHER).to_string(), Some(40))]);
-    assert!(fixture.frames_within(SECOND).is_empty());
-}
-
-#[tokio::test]
-async fn only_the_first_page_of_the_room_list_is_loaded() {
-    let fixture = Fixture::new(|request| match request {
-        "GET /v1/me/rooms?limit=100" => (200, json!({ "items": [listed(OPEN)], "next": "2" })),
-        "GET /v1/me/rooms?limit=100&cursor=2" => (200, json!({ "items": [listed(CLOSED)] })),
-        _ => respond(request),
-    });
-    let rooms = fixture.load().await.unwrap().rooms;
-    assert_eq!(rooms.iter().map(|room| room.id).collect::<Vec<_>>(), [OPEN]);
+async fn the_peers_of_direct_rooms_are_watched_after_the_snapshot() {
+    let mut fixture = Fixture::new(respond);
+    fixture.connect(10).await;
+    let frames = fixture.frames_within(0);
+    assert_eq!(frames[0]["view"]["rooms"], 100);
+    assert_eq!(frames.last(), Some(&json!({ "type": "watch", "users": [USER, PEER] })));
 }
 
 #[tokio::test]
 async fn a_page_load_fails_at_a_refused_request_and_continues_there() {
     let fixture = Fixture::new(|request| match request {
-        "GET /v1/threads?unread=true" => (403, json!({})),
+        "GET /v1/rooms/{room}/pins" => (403, json!({})),
         _ => respond(request),
     });
     let mut page = WebPage::new(OPEN);
@@ -253,5 +228,5 @@ async fn a_page_load_fails_at_a_refused_request_and_continues_there() {
         let error = timeout(PATIENCE, page.load(&fixture.rest, || ())).await.unwrap().unwrap_err();
         assert_eq!(error.downcast_ref::<Refusal>().unwrap().status, 403);
     }
-    assert_eq!(*fixture.requests.lock().unwrap(), ["GET /v1/threads?unread=true"]);
+    assert_eq!(*fixture.requests.lock().unwrap(), ["GET /v1/rooms/{room}/pins"]);
 }
