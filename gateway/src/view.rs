@@ -225,9 +225,9 @@ impl View {
         (self.profiles, self.refill) = Default::default();
         batch.need_profile(self.user, None);
         self.load_inbox(&mut batch).await?;
-        self.load_rooms(&mut batch).await?;
+        let rooms = self.load_rooms(&mut batch).await?;
         self.load_threads(&mut batch).await?;
-        self.load_own(&mut batch).await?;
+        self.load_own(&rooms, &mut batch).await?;
         self.load_timelines(&mut batch, None).await?;
         self.complete(&mut batch).await?;
         self.needs_snapshot = false;
@@ -265,10 +265,8 @@ impl View {
         };
         let is_for_client = match &frame {
             ServerFrame::Latest(_) => self.tap.socket.wants_latest(),
-            ServerFrame::Heads(_)
-            | ServerFrame::Totals(_)
-            | ServerFrame::Draft(_)
-            | ServerFrame::Blocks(_) => false,
+            ServerFrame::Draft(_) => !self.request.drafts,
+            ServerFrame::Heads(_) | ServerFrame::Totals(_) | ServerFrame::Blocks(_) => false,
             ServerFrame::Entries(_) | ServerFrame::Gap(_) | ServerFrame::Reset(_) => false,
             _ => true,
         };

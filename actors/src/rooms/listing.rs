@@ -92,6 +92,26 @@ impl Rooms {
             .await
     }
 
+    /// The first page of [`Self::survey`] for a session that hears of all later changes. It takes the counts that this node keeps for
+    /// that session, so it reads only the memberships.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub async fn survey_connected(&self, user: UserId) -> Result<Listing<ListedRoom>, ListError> {
+        let Some(mut counted) = self.context.unread.list_connected(user, SURVEYED).await? else {
+            return self.survey(user, None).await;
+        };
+        let memberships = self.context.environment.store.memberships_of(user, None, SURVEYED).await?;
+        for (room, member) in &memberships.items {
+            if !member.is_joined()
+                || counted.positions.get(room).is_some_and(|it| it.read < member.joined_seq)
+            {
+                counted.positions.remove(room);
+            }
+        }
+        self.listed_all(memberships, counted, true).await
+    }
+
     /// As [`Self::survey`], for those of a few rooms that the user has joined or is invited to.
     ///
     /// # Errors
@@ -132,14 +152,22 @@ impl Rooms {
         uses_overviews: bool,
     ) -> Result<Listing<ListedRoom>, ListError> {
         let before = read().await?.items;
-        let unread::Listed { mut positions, overviews, exclusions } =
-            self.context.unread.list(user, &before).await?;
-        // Again, so that nobody gets a message that followed their removal.
-        let Listing { items: memberships, next } = read().await?;
+        let mut counted = self.context.unread.list(user, &before).await?;
+        let memberships = read().await?;
         let before: HashMap<RoomId, MemberRecord> = before.into_iter().collect();
-        for (room, _) in memberships.iter().filter(|(room, member)| before.get(room) != Some(member)) {
-            positions.remove(room);
+        for (room, _) in memberships.items.iter().filter(|(room, member)| before.get(room) != Some(member)) {
+            counted.positions.remove(room);
         }
+        self.listed_all(memberships, counted, uses_overviews).await
+    }
+
+    /// The memberships have to be read after the overviews, so that nobody gets a message that followed their removal.
+    async fn listed_all(
+        &self,
+        Listing { items: memberships, next }: Memberships,
+        unread::Listed { positions, overviews, exclusions }: unread::Listed,
+        uses_overviews: bool,
+    ) -> Result<Listing<ListedRoom>, ListError> {
         let known = &Known { uses_overviews, positions, overviews, exclusions };
         let rooms = stream::iter(memberships).map(|(room, member)| self.listed(room, member, known));
         let rooms: Vec<_> = rooms.buffered(CONCURRENT).try_collect().await?;

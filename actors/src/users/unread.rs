@@ -105,6 +105,8 @@ enum UnreadMessage {
     ProfileChanged(UserId),
     /// A part of this user's own state has changed.
     OwnStateChanged(UserId, OwnChange),
+    /// Asks for a connected user's counts in at most so many rooms, and for their invitations.
+    List { user: UserId, most: usize, answer: oneshot::Sender<Option<(Listed, Vec<RoomId>)>> },
     /// Rooms may be placed on other nodes now.
     PlacementChanged,
     /// This node may have missed read marks of a user.
@@ -274,6 +276,7 @@ impl Actor for UnreadActor {
             UnreadMessage::Author { user, room } => state.add_author(user, room),
             UnreadMessage::ProfileChanged(user) => state.profile_changed(user, out),
             UnreadMessage::OwnStateChanged(user, change) => state.own_state_changed(user, change, out),
+            UnreadMessage::List { user, most, answer } => _ = answer.send(state.list(user, most)),
             UnreadMessage::PlacementChanged => state.placement_changed(),
             UnreadMessage::MarksOutdated(user) => state.home_moved(user),
             UnreadMessage::Answer(answer, guard) => {

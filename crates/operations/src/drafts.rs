@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use store::{
     Store,
     rules::programs::integrations::RecordId,
-    traits::{documents::Record, kinds::kind},
+    traits::{documents::Record, kinds::kind, members::UserRoom},
 };
 
 use crate::{
@@ -109,12 +109,22 @@ impl Drafts {
             Some(room) => Vec::from_iter(self.store.records().get(key_of(user, room)).await?),
             None => self.store.records().list(user.as_u128()).await?,
         };
-        let mut all = Vec::new();
-        for RoomDrafts { room, drafts, .. } in self.discard_unusable(stored).await? {
-            all.extend(drafts.into_iter().map(|draft| (room, draft)));
-        }
-        all.sort_by_key(|(_, draft)| Reverse(draft.updated_at));
-        Ok(all)
+        Ok(newest_first(self.discard_unusable(stored).await?))
+    }
+
+    /// As [`Self::all`] in all rooms, for a caller who has just read some of the user's rooms. These are not read again.
+    pub async fn all_with_rooms(
+        &self,
+        user: UserId,
+        rooms: &[UserRoom],
+    ) -> Result<Vec<(RoomId, Draft)>, Error> {
+        let allows = |mine: &UserRoom| mine.member.is_joined() && mine.room.encryption.is_none();
+        let is_usable =
+            |drafts: &RoomDrafts| rooms.iter().any(|mine| mine.room.room == drafts.room && allows(mine));
+        let stored = self.store.records().list(user.as_u128()).await?;
+        let (mut usable, unclear): (Vec<_>, _) = stored.into_iter().partition(is_usable);
+        usable.extend(self.discard_unusable(unclear).await?);
+        Ok(newest_first(usable))
     }
 
     /// Stores a draft in place of the version `base`; `None`: if there is no draft.
@@ -211,6 +221,15 @@ impl Drafts {
             Err(error) => Err(error),
         }
     }
+}
+
+fn newest_first(stored: Vec<RoomDrafts>) -> Vec<(RoomId, Draft)> {
+    let mut all = Vec::new();
+    for RoomDrafts { room, drafts, .. } in stored {
+        all.extend(drafts.into_iter().map(|draft| (room, draft)));
+    }
+    all.sort_by_key(|(_, draft)| Reverse(draft.updated_at));
+    all
 }
 
 const fn key_of(user: UserId, room: RoomId) -> (u128, u128) {

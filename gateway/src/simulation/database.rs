@@ -424,7 +424,7 @@ pass_on! { Threads:
     fn follow_thread(user: UserId, room: RoomId, root: Seq, following: bool, at: Millis) -> ();
     fn thread_followers(room: RoomId, root: Seq) -> Vec<UserId>;
     fn threads_in(user: UserId, room: RoomId) -> Vec<FollowedThread>;
-    fn rooms_with_threads(user: UserId) -> Vec<RoomId>;
+    fn threads_after(user: UserId, after: Option<RoomId>) -> Vec<FollowedThread>;
     fn thread_of(user: UserId, room: RoomId, root: Seq) -> FollowedThread;
     fn put_thread_mark(user: UserId, room: RoomId, root: Seq, seq: Seq) -> ();
 }

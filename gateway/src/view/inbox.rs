@@ -1,4 +1,4 @@
-//! The items `inbox/ROOM/SEQ`. Those that are kept new count in their rooms, so they are read even if the client shows no inbox.
+//! The items `inbox/ROOM/SEQ`. Those that are kept new count in their rooms, so the view has them even if the client shows no inbox.
 
 use std::collections::BTreeSet;
 
@@ -158,7 +158,7 @@ impl View {
         let mut item = (self.sources.forms.inbox_item)(item);
         item["has_state"] = held.state.is_some().into();
         held.digest = digest("", &item);
-        if self.request.inbox > 0 && !old.iter().any(|old| (old.seq, old.digest) == (held.seq, held.digest)) {
+        if !old.iter().any(|old| (old.seq, old.digest) == (held.seq, held.digest)) {
             batch.put_in(held.room, held.key(), item);
         }
         held
@@ -207,6 +207,6 @@ impl View {
     }
 }
 
-fn mentions_of(entry: &Entry) -> Option<Mentions> {
+pub(super) fn mentions_of(entry: &Entry) -> Option<Mentions> {
     Mentions::of(&entry.kind, entry.body.as_ref()?)
 }

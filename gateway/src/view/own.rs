@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use operations::{Error, drafts::Draft};
 use protocol::{RoomId, Seq};
 use serde_json::Value;
+use store::traits::members::UserRoom;
 
 use super::{
     View,
@@ -42,10 +43,12 @@ impl Digests {
 }
 
 impl View {
-    pub(super) async fn load_own(&mut self, batch: &mut Batch) -> Result<(), Error> {
+    /// `rooms`: those that the snapshot has read.
+    pub(super) async fn load_own(&mut self, rooms: &[UserRoom], batch: &mut Batch) -> Result<(), Error> {
         self.own = OwnItems::default();
         if self.request.drafts {
-            let drafts = self.sources.operations.drafts.all(self.user, None).await?;
+            batch.put("incarnation".to_owned(), self.sources.operations.messages.incarnation().into());
+            let drafts = self.sources.operations.drafts.all_with_rooms(self.user, rooms).await?;
             drafts.into_iter().for_each(|(room, draft)| self.put_draft(room, draft, batch));
         }
         self.load_later(batch).await?;

@@ -16,6 +16,7 @@ use protocol::{
     threads::ThreadReply,
 };
 use serde_json::{Value, json};
+use store::traits::members::UserRoom;
 
 use super::{
     News, View,
@@ -64,16 +65,17 @@ impl RoomRows {
 
 impl View {
     /// To be called after the inbox is loaded, whose kept items count.
-    pub(super) async fn load_rooms(&mut self, batch: &mut Batch) -> Result<(), Error> {
+    pub(super) async fn load_rooms(&mut self, batch: &mut Batch) -> Result<Vec<UserRoom>, Error> {
         self.rooms.rows = Vec::new();
-        if self.request.rooms > 0 {
-            self.read_rooms(RecentQuery { limit: self.request.rooms, ..RecentQuery::default() }, batch)
-                .await?;
-            self.rooms.rows.shrink_to_fit();
-            self.refill.rooms = self.rooms.len() == self.request.rooms;
-            self.put_totals(batch);
+        if self.request.rooms == 0 {
+            return Ok(Vec::new());
         }
-        Ok(())
+        let query = RecentQuery { limit: self.request.rooms, is_followed: true, ..RecentQuery::default() };
+        let rooms = self.read_rooms(query, batch).await?;
+        self.rooms.rows.shrink_to_fit();
+        self.refill.rooms = self.rooms.len() == self.request.rooms;
+        self.put_totals(batch);
+        Ok(rooms)
     }
 
     async fn reload_rooms(&mut self, ids: BTreeSet<RoomId>, batch: &mut Batch) -> Result<(), Error> {
@@ -83,14 +85,20 @@ impl View {
         ids.iter().for_each(|room| self.rooms.remove(*room, batch));
         self.read_rooms(RecentQuery { limit: ids.len(), ids: Some(ids), ..RecentQuery::default() }, batch)
             .await
+            .map(drop)
     }
 
-    async fn read_rooms(&mut self, query: RecentQuery<'_>, batch: &mut Batch) -> Result<(), Error> {
+    async fn read_rooms(
+        &mut self,
+        query: RecentQuery<'_>,
+        batch: &mut Batch,
+    ) -> Result<Vec<UserRoom>, Error> {
         let page = self.sources.operations.room_lists.recent_of(self.user, None, &query, None).await?;
+        let rooms = page.rooms.iter().map(|listed| listed.mine.clone()).collect();
         for listed in page.rooms {
             self.put_room(listed, batch).await?;
         }
-        Ok(())
+        Ok(rooms)
     }
 
     async fn put_room(&mut self, listed: ListedRoom, batch: &mut Batch) -> Result<(), Error> {

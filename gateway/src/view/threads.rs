@@ -6,7 +6,7 @@ use operations::{Error, messages::followed_threads::ThreadFilter};
 use protocol::{RoomId, Seq, server::ThreadHead};
 use serde_json::json;
 
-use super::{News, View, batch::Batch, rooms::thread_of};
+use super::{News, View, batch::Batch, inbox::mentions_of, rooms::thread_of};
 
 #[derive(Default)]
 pub(super) struct ThreadRows(Vec<Row>);
@@ -93,6 +93,8 @@ impl View {
             if reply.from == self.user {
                 // It may have moved the user's read mark.
                 self.reload_inbox(room, &BTreeSet::new(), batch).await?;
+                outdated.insert(root);
+            } else if mentions_of(reply).is_some_and(|all| all.users.contains(&self.user)) {
                 outdated.insert(root);
             } else if let Some(row) = self.threads.get(room, root).filter(|row| row.last < reply.seq) {
                 (row.last, row.replies, row.unread) =

@@ -44,6 +44,12 @@ async fn blocked_users_and_ticks_count_nowhere() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_thread_names_its_unread_mentions_also_without_the_inbox() {
+    let (_server, team) = start().await;
+    scenarios::a_thread_names_its_unread_mentions_also_without_the_inbox(team).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_kept_mention_counts_until_it_is_read() {
     let (_server, team) = start().await;
     scenarios::a_kept_mention_counts_until_it_is_read(team).await;

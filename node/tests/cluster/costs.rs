@@ -12,6 +12,7 @@ use rookery_test_support::Random;
 use serde_json::{Value, json};
 use store::traits::kinds::Kind;
 use tokio::time::sleep;
+use web_page::{PROFILE, view_request};
 
 use crate::{
     nodes::Nodes,
@@ -135,35 +136,35 @@ async fn add_own_state(ada: &Rest, others: &[Rest], rooms: &[RoomId]) {
     }
 }
 
-async fn stay_idle(browser: &mut Browser) {
+/// Sends a frame, and waits for its answer.
+async fn request(tab: &mut Viewer, frame: Value, is_answer: impl Fn(&ServerFrame) -> bool) {
+    tab.frames.clear();
+    let what = format!("the answer to {frame}");
+    tab.send(frame).await;
+    tab.until(&what, |tab| tab.frames.iter().any(&is_answer).then_some(())).await;
+}
+
+async fn stay_idle(tab: &mut Viewer) {
     for _ in 0..IDLE_PINGS {
         sleep(PING_INTERVAL).await;
-        browser.send(json!({ "type": "ping" })).await;
-        browser.expect(|frame| matches!(frame, ServerFrame::Pong(_)).then_some(())).await;
+        request(tab, json!({ "type": "ping" }), |frame| matches!(frame, ServerFrame::Pong(_))).await;
     }
 }
 
-/// What the web client does when its connection is back. `tests/load/web-client.json` lists it. The requests are sent one after the
-/// other: simultaneous ones share some reads, depending on their timing.
-async fn reconnect(ada: &Rest, (open, last): (RoomId, &Value), random: &mut Random) -> Browser {
-    get(ada, "/v1/gateway").await;
-    let mut browser = Browser::connect(ada, random.writer()).await;
-    browser.open_after(open, last).await;
-    for path in
-        ["/v1/threads?unread=true", "/v1/inbox/states", "/v1/me", "/v1/me/preferences", "/v1/me/drafts"]
-    {
+/// What the web client does when its connection is back, as `tests/load/web-client.json` lists it. It resumes a room after this entry.
+async fn reconnect(ada: &Rest, (open, last): (RoomId, &Value), known: &View) -> Viewer {
+    for path in PROFILE["reconnect"].iter().filter_map(|line| line.strip_prefix("GET ")) {
         get(ada, path).await;
     }
-    let rooms = get(ada, "/v1/me/rooms?limit=100").await;
-    let rooms = rooms["items"].as_array().unwrap();
-    assert_eq!(rooms.iter().filter(|room| room["last"]["body"].is_object()).count(), ROOMS);
-    let peers: Vec<&Value> = rooms.iter().filter_map(|room| room["peer"].get("id")).collect();
+    let mut tab = Viewer::resume(ada, json!(view_request()), known.clone()).await;
+    let resume = json!({ "type": "open", "id": 1, "room": open, "after": last["seq"], "check": last["at"] });
+    request(&mut tab, resume, |frame| matches!(frame, ServerFrame::Opened(_))).await;
+    assert_eq!(tab.view.under("rooms/").filter(|room| room["last"]["body"].is_object()).count(), ROOMS);
+    let peers = Vec::from_iter(tab.view.under("rooms/").filter_map(|room| room["people"].get(0)));
     assert_eq!(peers.len(), PEOPLE);
-    let own = json!({ "ids": [ada.session().user.id] });
-    assert_eq!(ada.call(HttpMethod::POST, "/v1/users/query", Some(own)).await.unwrap().status, 200);
-    browser.send(json!({ "type": "watch", "users": peers })).await;
-    browser.expect(|frame| matches!(frame, ServerFrame::Presence(_)).then_some(())).await;
-    browser
+    let watch = json!({ "type": "watch", "users": peers });
+    request(&mut tab, watch, |frame| matches!(frame, ServerFrame::Presence(_))).await;
+    tab
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -180,19 +181,15 @@ async fn the_actions_of_a_web_client_take_few_requests() {
 
     let newest = get(&ada, &format!("/v1/rooms/{direct}/entries?limit=1")).await;
     let position = (direct, &newest["entries"][0]);
-    let mut tab = reconnect(&ada, position, random).await;
+    let mut tab = reconnect(&ada, position, &View::default()).await;
     // The work that the set-up has caused.
     meter.record(async {}).await;
     let idle = meter.record(stay_idle(&mut tab)).await;
     assert_eq!(Vec::from_iter(idle.iter().map(describe)), [""; 0], "an idle minute");
     let elsewhere = on(&nodes.servers[2], &ada);
-    meter.assert("a reconnect", (46, 0), async || drop(reconnect(&elsewhere, position, random).await)).await;
-    let known = Viewer::connect(&ada).await.view;
-    let return_to_view = async || {
-        let viewer = Viewer::resume(&elsewhere, everything(), known.clone()).await;
-        assert_eq!(viewer.view.under("rooms/").count(), ROOMS);
-    };
-    meter.assert("a return to a view", (25, 0), return_to_view).await;
+    let known = tab.view.clone();
+    drop(tab);
+    meter.assert("a reconnect", (26, 0), async || drop(reconnect(&elsewhere, position, &known).await)).await;
     meter.assert("the room list", (10, 0), async || drop(room_list(&ada).await)).await;
 
     let mut members = join_all(others.iter().map(|other| Browser::connect(other, random.writer()))).await;
@@ -209,7 +206,19 @@ async fn the_actions_of_a_web_client_take_few_requests() {
     };
     meter.assert("a message to people who have the room closed", (3, 1), to_closed_room).await;
 
-    let (author, reader) = (&mut tab, &mut members[0]);
+    let view = async |other| Viewer::resume(other, json!(view_request()), View::default()).await;
+    let mut viewers = join_all(others.iter().map(view)).await;
+    let to_views = async || {
+        let seq = author.say(common).await;
+        for viewer in &mut viewers {
+            viewer.shows(&format!("rooms/{common}"), json!({ "head": seq, "last": { "seq": seq } })).await;
+        }
+    };
+    meter.assert("the same with views", (3, 1), to_views).await;
+    drop(viewers);
+
+    let (mut author, reader) = (Browser::connect(&ada, random.writer()).await, &mut members[0]);
+    author.open(direct).await;
     reader.open(direct).await;
     let between_two = async || {
         let seq = author.say(direct).await;
@@ -246,11 +255,10 @@ async fn the_actions_of_a_web_client_take_few_requests() {
     }
 
     add_own_state(&ada, &others, &meter.rooms).await;
-    let badges = json!({ "rooms": 100, "threads": 100, "only_unread_threads": true, "drafts": true, "later": true, "settings": true });
     // These counts vary by a few requests from round to round.
     for (action, request, expected) in [
-        ("a view without the inbox and read threads", badges, 49..=52),
-        ("a whole view", everything(), 163..=166),
+        ("the web client's view", json!(view_request()), 21..=24),
+        ("a view with the inbox and all threads", everything(), 122..=125),
     ] {
         let snapshot = async || {
             let viewer = Viewer::resume(&elsewhere, request.clone(), View::default()).await;

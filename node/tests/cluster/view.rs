@@ -20,5 +20,6 @@ async fn views_show_the_changes_on_all_servers() {
     scenarios::the_server_completes_messages_with_keys(team("5").await).await;
     scenarios::a_client_that_returns_gets_only_the_changes(team("6").await).await;
     scenarios::a_kept_mention_counts_until_it_is_read(team("7").await).await;
+    scenarios::a_thread_names_its_unread_mentions_also_without_the_inbox(team("8").await).await;
     random::a_view_stays_equal_to_a_snapshot(team("-random").await, 3).await;
 }

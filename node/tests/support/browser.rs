@@ -61,15 +61,7 @@ impl Browser {
     }
 
     pub(crate) async fn open(&mut self, room: RoomId) {
-        self.open_after(room, &Value::Null).await;
-    }
-
-    /// Opens a room after an entry, with its check value.
-    pub(crate) async fn open_after(&mut self, room: RoomId, last: &Value) {
-        self.send(
-            json!({ "type": "open", "id": 1, "room": room, "after": last["seq"], "check": last["at"] }),
-        )
-        .await;
+        self.send(json!({ "type": "open", "id": 1, "room": room })).await;
         self.expect(|frame| matches!(frame, ServerFrame::Opened(_)).then_some(())).await;
     }
 

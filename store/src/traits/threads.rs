@@ -51,8 +51,12 @@ pub trait Threads: Send + Sync {
     /// The newest [`MAX_FOLLOWED`] threads of a room that a user follows, has read or has stopped following, the newest first.
     async fn threads_in(&self, user: UserId, room: RoomId) -> Result<Vec<FollowedThread>, StoreError>;
 
-    /// Up to [`crate::traits::paging::MAX_EXAMINED`] rooms for which [`Self::threads_in`] finds something, in order.
-    async fn rooms_with_threads(&self, user: UserId) -> Result<Vec<RoomId>, StoreError>;
+    /// As [`Self::threads_in`], for the rooms after one: the first [`MAX_FOLLOWED`], by room and the oldest first.
+    async fn threads_after(
+        &self,
+        user: UserId,
+        after: Option<RoomId>,
+    ) -> Result<Vec<FollowedThread>, StoreError>;
 
     /// How a user sees a thread.
     async fn thread_of(&self, user: UserId, room: RoomId, root: Seq) -> Result<FollowedThread, StoreError>;

@@ -80,8 +80,12 @@ pub(crate) async fn only_a_new_mention_makes_somebody_follow_a_thread_again(stor
         store.threads_in(ALICE, ROOM).await.unwrap(),
         [thread(20, None, 21), thread(7, Some(true), 12)]
     );
-    assert_eq!(store.rooms_with_threads(ALICE).await.unwrap(), [ROOM]);
-    assert_eq!(store.rooms_with_threads(UserId::from_u128(999)).await.unwrap(), []);
+    assert_eq!(
+        store.threads_after(ALICE, None).await.unwrap(),
+        [thread(7, Some(true), 12), thread(20, None, 21)]
+    );
+    assert_eq!(store.threads_after(ALICE, Some(ROOM)).await.unwrap(), []);
+    assert_eq!(store.threads_after(UserId::from_u128(999), None).await.unwrap(), []);
     assert_eq!(store.thread_of(BOB, ROOM, 7).await.unwrap(), thread(7, Some(true), 9));
     assert_eq!(store.thread_of(BOB, ROOM, 8).await.unwrap(), thread(8, None, 0));
     let participants = vec![Participants {

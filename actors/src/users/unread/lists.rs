@@ -18,8 +18,9 @@ use store::{
         members::{MemberRecord, Mention},
     },
 };
+use tokio::sync::oneshot;
 
-use super::UnreadHandle;
+use super::{UnreadHandle, UnreadMessage, owners::Wanted};
 use crate::{
     messages::ReadPosition,
     room_summary::{Counts, Request},
@@ -37,6 +38,30 @@ pub(crate) struct Listed {
 }
 
 impl UnreadHandle {
+    /// As [`Self::list`], with the counts that the user's sessions are told, which need no read. They may be a second behind. `None`
+    /// if this node lacks one of them, or if the user has more than `most` rooms.
+    pub(crate) async fn list_connected(
+        &self,
+        user: UserId,
+        most: usize,
+    ) -> Result<Option<Listed>, StoreError> {
+        let (answer, answered) = oneshot::channel();
+        self.tell(UnreadMessage::List { user, most, answer });
+        let Ok(Some((mut listed, invitations))) = answered.await else { return Ok(None) };
+        let rooms = Vec::from_iter(listed.positions.keys().copied().chain(invitations));
+        self.add_overviews(&mut listed, rooms).await?;
+        Ok(Some(listed))
+    }
+
+    async fn add_overviews(&self, listed: &mut Listed, mut rooms: Vec<RoomId>) -> Result<(), StoreError> {
+        rooms.retain(|room| !listed.overviews.contains_key(room));
+        let wanted = Vec::from_iter(rooms.into_iter().map(|room| with_overview(room, None)));
+        let overviews =
+            self.sources.owners.get_all(&wanted).await?.into_iter().filter_map(|summary| summary.overview);
+        listed.overviews.extend(overviews.map(|overview| (overview.rules.record.room, overview)));
+        Ok(())
+    }
+
     pub(crate) async fn list(
         &self,
         user: UserId,
@@ -46,10 +71,10 @@ impl UnreadHandle {
         let joined = Vec::from_iter(memberships.iter().filter(|(_, member)| member.is_joined()));
         let ids = Vec::from_iter(joined.iter().map(|(room, _)| *room));
         let stored = if ids.is_empty() { Vec::new() } else { owners.store.read_marks(user, &ids).await? };
-        let wanted = |room, mark| (Request { mark, with_overview: true, ..Request::of(room) }, true);
         let marks =
             Vec::from_iter(joined.iter().zip(stored).map(|((_, member), mark)| mark.max(member.joined_seq)));
-        let counted = Vec::from_iter(ids.iter().zip(&marks).map(|(room, mark)| wanted(*room, Some(*mark))));
+        let counted =
+            Vec::from_iter(ids.iter().zip(&marks).map(|(room, mark)| with_overview(*room, Some(*mark))));
         let mut logs = Vec::new();
         // After a crash, the store lacks a room's last mentions until the room is used again.
         let mut mentions = BTreeMap::new();
@@ -70,10 +95,7 @@ impl UnreadHandle {
             }
             listed.overviews.extend(summary.overview.map(|overview| (room, overview)));
         }
-        let lacking = memberships.iter().filter(|(room, _)| !listed.overviews.contains_key(room));
-        let lacking = Vec::from_iter(lacking.map(|(room, _)| wanted(*room, None)));
-        let overviews = owners.get_all(&lacking).await?.into_iter().filter_map(|summary| summary.overview);
-        listed.overviews.extend(overviews.map(|overview| (overview.rules.record.room, overview)));
+        self.add_overviews(&mut listed, memberships.iter().map(|(room, _)| *room).collect()).await?;
         let unread = Vec::from_iter(
             logs.iter().filter(|(_, (_, log))| log.unread().messages > 0).map(|(room, _)| *room),
         );
@@ -113,6 +135,7 @@ impl UnreadHandle {
                 mark,
                 head: log.head,
                 mentions: mentions.iter().map(|it| it.seq).collect(),
+                has_room_mentions: log.total.since(log.read).room_mentions > 0,
             };
             log.deleted.merge(
                 &self.sources.authorship.excluded(&*self.sources.owners.store, exclusions, &part).await?,
@@ -120,4 +143,8 @@ impl UnreadHandle {
         }
         Ok(ReadPosition::counted(mark, &log, mentions.iter().copied()))
     }
+}
+
+fn with_overview(room: RoomId, mark: Option<Seq>) -> Wanted {
+    (Request { mark, with_overview: true, ..Request::of(room) }, true)
 }

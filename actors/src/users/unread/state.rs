@@ -52,9 +52,11 @@ use self::{
 };
 use super::{
     latest_frame::{Detail, LatestFrame},
+    lists::Listed,
     query::{Answer, Lookup, Query, Scope},
 };
 use crate::{
+    messages::ReadPosition,
     peers::PeerId,
     remote::RemoteNodes,
     room_counts::{HeadUpdate, MAX_MENTIONED, RoomCounts, unread_for},
@@ -213,6 +215,20 @@ impl UnreadState {
             }
             Correction::Unknown => Err(Missing::Excluded),
         }
+    }
+
+    /// A user's counts without overviews, and the rooms to which they are invited. `None` if a count is missing, or if there are
+    /// more than `most`.
+    pub(super) fn list(&self, user: UserId, most: usize) -> Option<(Listed, Vec<RoomId>)> {
+        let connected = self.users.get(&user).filter(|it| it.is_loaded && it.memberships.len() <= most)?;
+        let exclusions = connected.exclusions.as_deref().cloned().unwrap_or_default();
+        let mut listed = Listed { exclusions, ..Listed::default() };
+        for membership in &connected.memberships {
+            let Head { room, head, unread, mentions, .. } = self.count(user, *membership).ok()?;
+            listed.positions.insert(room, ReadPosition { head, read: membership.mark.seq, unread, mentions });
+        }
+        let invitations = self.invitations.get(&user).into_iter().flat_map(BTreeMap::keys);
+        Some((listed, invitations.take(most).copied().collect()))
     }
 
     fn memberships(&self, user: UserId) -> impl Iterator<Item = Membership> {

@@ -2,14 +2,18 @@
 
 use std::{
     cmp::Reverse,
-    collections::{BTreeSet, HashMap},
+    collections::{BTreeSet, HashMap, HashSet},
 };
 
 use futures_util::{StreamExt, TryStreamExt, stream};
-use protocol::{Millis, RoomId, Seq, UserId, current::CurrentMessage, limits::MAX_COUNTER};
+use protocol::{
+    Millis, RoomId, Seq, UserId, current::CurrentMessage, limits::MAX_COUNTER, mentions::Mentions,
+    threads::ThreadReply,
+};
 use store::{
     Listing, Store, StoreError,
     rules::{
+        notifications::inbox,
         read_marks::{exclusions::Exclusions, unread::erased},
         reading::{
             readable::Readable, reader::ReadAs, thread_readers::without_deleted, timeline::thread_replies,
@@ -21,6 +25,7 @@ use store::{
         threads::{FollowedThread, MAX_FOLLOWED, ThreadEntry},
     },
 };
+use tokio::sync::OnceCell;
 
 use crate::{error::Error, messages::Messages};
 
@@ -54,6 +59,8 @@ pub struct ListedThread {
     pub replies: u64,
     /// How many of them are unread.
     pub unread: u64,
+    /// The unread replies that mention the user by name and that only the thread shows, in order.
+    pub mention_seqs: Vec<Seq>,
     /// The newest reply.
     pub last: CurrentMessage,
     /// The user's read mark in it.
@@ -86,12 +93,12 @@ impl Place {
 }
 
 /// A thread with replies, without its messages.
-#[derive(Clone, Copy)]
 struct Summary<'a> {
     readable: Readable<'a>,
     place: Place,
     replies: u64,
     unread: u64,
+    mention_seqs: Vec<Seq>,
     last: Seq,
     read: Seq,
 }
@@ -138,37 +145,56 @@ async fn summaries<'a>(
     filter: ThreadFilter,
     now: Millis,
 ) -> Result<(Vec<Summary<'a>>, bool), StoreError> {
-    let ids = match filter.room {
-        Some(room) => vec![room],
-        None => store.rooms_with_threads(user).await?,
+    let stored = match (filter.room, filter.root) {
+        (Some(room), Some(root)) => vec![vec![store.thread_of(user, room, root).await?]],
+        (Some(room), None) => vec![store.threads_in(user, room).await?],
+        (None, _) => threads_by_room(store, user).await?,
     };
-    let lookups: Vec<_> = ids.iter().map(|room| followed_in(store, user, *room, filter)).collect();
+    let has_more_rooms = stored.len() >= MAX_EXAMINED;
+    let lookups: Vec<_> = stored.into_iter().map(|threads| followed(store, user, threads, filter)).collect();
     let rooms: Vec<_> = stream::iter(lookups).buffered(CONCURRENT).try_collect().await?;
     let rooms: Vec<_> = rooms.into_iter().flatten().collect();
     let share = fair_share(rooms.iter().map(|room| room.threads.len()).collect());
     let is_truncated =
-        ids.len() >= MAX_EXAMINED || rooms.iter().any(|room| room.has_older || room.threads.len() > share);
+        has_more_rooms || rooms.iter().any(|room| room.has_older || room.threads.len() > share);
     if rooms.is_empty() {
         return Ok((Vec::new(), is_truncated));
     }
-    let (exclusions, mut lookups) = (Exclusions::load(store, user, now).await?, Vec::new());
+    let (exclusions, recorded, mut lookups) =
+        (Exclusions::load(store, user, now).await?, OnceCell::new(), Vec::new());
+    let recorded = || recorded.get_or_try_init(|| inbox::newest_recorded(store, user, now));
     for mut room in rooms {
         room.threads.truncate(share);
-        lookups.push(summarise(store, user, &exclusions, room));
+        lookups.push(summarise(store, user, &exclusions, recorded(), room));
     }
     Ok((stream::iter(lookups).buffered(CONCURRENT).try_concat().await?, is_truncated))
 }
 
-async fn followed_in<'a>(
+/// [`store::Threads::threads_in`] each of the first [`MAX_EXAMINED`] rooms that have any.
+async fn threads_by_room(store: &dyn Store, user: UserId) -> Result<Vec<Vec<FollowedThread>>, StoreError> {
+    let (mut rooms, mut after) = (Vec::new(), None);
+    while rooms.len() < MAX_EXAMINED {
+        let part = store.threads_after(user, after).await?;
+        // A full part may end within its last room.
+        after = part.get(MAX_FOLLOWED - 1).map(|last| last.room);
+        let whole =
+            part.chunk_by(|one, next| one.room == next.room).filter(|threads| Some(threads[0].room) != after);
+        rooms.extend(whole.map(|threads| threads.iter().rev().copied().collect()));
+        let Some(cut) = after else { break };
+        rooms.push(store.threads_in(user, cut).await?);
+    }
+    rooms.truncate(MAX_EXAMINED);
+    Ok(rooms)
+}
+
+/// `threads` are those of one room, the newest first.
+async fn followed<'a>(
     store: &'a dyn Store,
     user: UserId,
-    room: RoomId,
+    mut threads: Vec<FollowedThread>,
     filter: ThreadFilter,
 ) -> Result<Option<RoomThreads<'a>>, StoreError> {
-    let mut threads = match filter.root {
-        Some(root) => vec![store.thread_of(user, room, root).await?],
-        None => store.threads_in(user, room).await?,
-    };
+    let Some(room) = threads.first().map(|thread| thread.room) else { return Ok(None) };
     let has_older = threads.len() >= MAX_FOLLOWED;
     threads.retain(|thread| thread.following == Some(true));
     if filter.only_unread {
@@ -219,10 +245,12 @@ fn fair_share(mut counts: Vec<usize>) -> usize {
     MAX_FOLLOWED
 }
 
+/// `recorded`: the entries in the user's inbox, which are read only if they are awaited.
 async fn summarise<'a>(
     store: &dyn Store,
     user: UserId,
     exclusions: &Exclusions,
+    recorded: impl Future<Output = Result<&HashSet<(RoomId, Seq)>, StoreError>>,
     room: RoomThreads<'a>,
 ) -> Result<Vec<Summary<'a>>, StoreError> {
     let RoomThreads { readable, threads, .. } = room;
@@ -248,7 +276,15 @@ async fn summarise<'a>(
     let lasts = threads.iter().filter_map(|thread| Some(thread.last()?.seq));
     let newest = threads.iter().flat_map(|thread| thread.iter().rev().take(CHECKED_FOR_OWN)).filter(is_new);
     let seqs = lasts.chain(earlier.iter().map(|reply| reply.root)).chain(newest.map(|reply| reply.seq));
+    let mut seqs = BTreeSet::from_iter(seqs);
+    let unexamined = Vec::from_iter(earlier.iter().map(|reply| reply.seq).filter(|seq| !seqs.contains(seq)));
+    if !unexamined.is_empty() {
+        let recorded = recorded.await?;
+        seqs.extend(unexamined.into_iter().filter(|seq| recorded.contains(&(room, *seq))));
+    }
     let rows = readable.rows(&Vec::from_iter(seqs)).await?;
+    let mentions =
+        BTreeSet::from_iter(rows.iter().filter(|row| mentions_in_thread(row, user)).map(|row| row.seq));
     never_unread.extend(rows.iter().filter(|row| row.from == user).map(|row| row.seq));
     let imported =
         |rows: &[Row]| BTreeSet::from_iter(rows.iter().filter(|row| row.is_imported()).map(|row| row.seq));
@@ -264,13 +300,21 @@ async fn summarise<'a>(
     let summary = |thread: &[ThreadEntry]| {
         let ThreadEntry { root, seq: last } = *thread.last()?;
         let read = *marks.get(&root)?;
-        let unread =
-            thread.iter().filter(|reply| reply.seq > read && !never_unread.contains(&reply.seq)).count()
-                as u64;
+        let news =
+            thread.iter().map(|reply| reply.seq).filter(|seq| *seq > read && !never_unread.contains(seq));
+        let (unread, mention_seqs) =
+            (news.clone().count() as u64, news.filter(|seq| mentions.contains(seq)).collect());
         let place = Place { is_read: unread == 0, last_at: Reverse(*times.get(&last)?), room, root };
-        Some(Summary { readable, place, replies: thread.len() as u64, unread, last, read })
+        Some(Summary { readable, place, replies: thread.len() as u64, unread, mention_seqs, last, read })
     };
     Ok(threads.into_iter().filter_map(summary).collect())
+}
+
+fn mentions_in_thread(row: &Row, user: UserId) -> bool {
+    row.body.as_ref().is_some_and(|body| {
+        ThreadReply::of(&row.kind, row.target, body).is_some_and(|reply| !reply.also_in_room)
+            && Mentions::of(&row.kind, body).is_some_and(|all| all.users.contains(&user))
+    })
 }
 
 /// The replies of blocked users among the unread ones and the newest of each thread.
@@ -321,14 +365,37 @@ async fn views_in_room(threads: &[Summary<'_>]) -> Result<Vec<ListedThread>, Sto
     let view = |thread: &Summary<'_>| {
         let Summary { place, replies, unread, last, read, .. } = *thread;
         let (root, last) = (message(place.root)?, message(last)?);
-        Some(ListedThread { room: place.room, root, replies, unread, last, read_seq: read })
+        Some(ListedThread {
+            room: place.room,
+            root,
+            replies,
+            unread,
+            mention_seqs: thread.mention_seqs.clone(),
+            last,
+            read_seq: read,
+        })
     };
     Ok(threads.iter().filter_map(view).collect())
 }
 
 #[cfg(test)]
 mod tests {
+    use store::{Threads, drivers::memory::MemoryStore};
+
     use super::*;
+
+    #[tokio::test]
+    async fn a_room_that_does_not_fit_into_one_read_has_its_newest_threads_and_hides_no_other() {
+        let (store, user, most) = (MemoryStore::new(), UserId::from_u128(1), MAX_FOLLOWED as Seq);
+        for (room, threads) in [(1, 2), (2, most + 5), (3, 1)] {
+            for root in 1..=threads {
+                store.follow_thread(user, RoomId::from_u128(room), root, true, 0).await.unwrap();
+            }
+        }
+        let rooms = threads_by_room(&store, user).await.unwrap();
+        let found = rooms.iter().map(|threads| (threads[0].room.as_u128(), threads[0].root, threads.len()));
+        assert_eq!(Vec::from_iter(found), [(1, 2, 2), (2, most + 5, MAX_FOLLOWED), (3, 1, 1)]);
+    }
 
     #[test]
     fn a_room_with_many_threads_gets_what_the_others_leave() {

@@ -38,6 +38,8 @@ pub struct RecentQuery<'a> {
     pub ids: Option<BTreeSet<RoomId>>,
     /// The size of the page.
     pub limit: usize,
+    /// Whether the list is for a session that hears of all later changes: see [`actors::Rooms::survey_connected`].
+    pub is_followed: bool,
 }
 
 impl RecentQuery<'_> {
@@ -135,6 +137,9 @@ impl RoomLists {
         while pager.has_more() {
             let listing = match &named {
                 Some(ids) => Listing { items: self.rooms.survey_of(user, ids).await?, next: None },
+                None if query.is_followed && pager.cursor().is_none() => {
+                    self.rooms.survey_connected(user).await?
+                }
                 None => self.rooms.survey(user, pager.cursor()).await?,
             };
             let mut rooms = pager.advance(listing);

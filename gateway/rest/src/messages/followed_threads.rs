@@ -73,6 +73,10 @@ pub(crate) struct FollowedThreadView {
     replies: u64,
     /// Those that you have not read.
     unread: u64,
+    /// The unread replies that mention you by name and that only the thread shows. Absent if there are none.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(required = false)]
+    mention_seqs: Vec<Seq>,
     /// The newest reply, as it is now.
     #[schema(value_type = schema::Entry)]
     last: CurrentMessage,
@@ -81,8 +85,10 @@ pub(crate) struct FollowedThreadView {
 }
 
 impl From<ListedThread> for FollowedThreadView {
-    fn from(ListedThread { room, root, replies, unread, last, read_seq }: ListedThread) -> Self {
-        Self { room, root, replies, unread, last, read_seq }
+    fn from(
+        ListedThread { room, root, replies, unread, mention_seqs, last, read_seq }: ListedThread,
+    ) -> Self {
+        Self { room, root, replies, unread, mention_seqs, last, read_seq }
     }
 }
 

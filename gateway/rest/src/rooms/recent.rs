@@ -107,7 +107,18 @@ async fn list(
     let RoomFilter { unread, mentioned, archived, invited, direct, encrypted, .. } = filter;
     let (ids, text) = (filter.ids.as_deref().map(parse_ids).transpose()?, filter.q.as_deref());
     let limit = page_size(filter.limit.or(ids.as_ref().map(|_| MAX_IDS)));
-    let query = RecentQuery { unread, mentioned, archived, invited, direct, encrypted, text, ids, limit };
+    let query = RecentQuery {
+        unread,
+        mentioned,
+        archived,
+        invited,
+        direct,
+        encrypted,
+        text,
+        ids,
+        limit,
+        is_followed: false,
+    };
     let RecentPage { rooms: page, next, totals, invitations, encrypted } =
         rest.room_lists.recent(caller, &query, filter.cursor.as_deref()).await?;
     let Totals { rooms, unread_rooms, unread, mentions } = totals;

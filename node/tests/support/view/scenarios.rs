@@ -8,9 +8,9 @@ use serde_json::{Value, json};
 
 use super::{Team, Viewer, attempt, call, everything, id, mention, post, say};
 use crate::support::{
-    Server,
+    POLL, Server,
     browser::{Browser, get},
-    frame_that, socket,
+    frame_that, socket, within,
 };
 
 pub(crate) async fn rooms_have_names_last_lines_and_counts(
@@ -190,6 +190,48 @@ pub(crate) async fn blocked_users_and_ticks_count_nowhere(Team { ada, bob, eve, 
     call(&ada_elsewhere, &format!("DELETE {block}"), Value::Null).await;
     counts_are(&mut viewer, after, 4, 4).await;
     viewer.shows(&format!("messages/{room}/{after}"), json!({ "body": { "text": "Look" } })).await;
+
+    let to_both = json!({ "text": "All", "mentions": { "room": true, "users": [id(&ada)] } });
+    let both = post(&bob, room, "message", None, to_both).await;
+    counts_are(&mut viewer, both, 5, 5).await;
+    call(&ada_elsewhere, states, json!({ "done": [kind, both] })).await;
+    counts_are(&mut viewer, both, 3, 3).await;
+}
+
+pub(crate) async fn a_thread_names_its_unread_mentions_also_without_the_inbox(
+    Team { ada, bob, room, .. }: Team,
+) {
+    let request = json!({ "rooms": 1, "threads": 1, "only_unread_threads": true });
+    let mut viewer = Viewer::resume(&ada, request, Default::default()).await;
+    let root = say(&ada, room, "Who comes?").await;
+    let reply = async |users: &[_]| {
+        post(
+            &bob,
+            room,
+            "reply",
+            Some(root),
+            json!({ "text": "I do", "thread": true, "mentions": { "users": users } }),
+        )
+        .await
+    };
+    let key = &format!("threads/{room}/{root}");
+    reply(&[]).await;
+    viewer.shows(key, json!({ "unread": 1, "mention_seqs": null })).await;
+    let first = reply(&[id(&ada)]).await;
+    viewer.shows(key, json!({ "unread": 2, "mention_seqs": [first] })).await;
+    within("the inbox's record", async {
+        while get(&ada, "/v1/inbox").await["items"][0]["entry"]["seq"] != first {
+            tokio::time::sleep(POLL).await;
+        }
+    })
+    .await;
+    for _ in 0..12 {
+        reply(&[]).await;
+    }
+    let second = reply(&[id(&ada)]).await;
+    viewer.shows(key, json!({ "unread": 15, "mention_seqs": [first, second] })).await;
+    call(&ada, &format!("PATCH /v1/rooms/{room}/inbox"), json!({ "done": [first] })).await;
+    viewer.shows(key, json!({ "unread": 14, "mention_seqs": [second] })).await;
 }
 
 pub(crate) async fn a_kept_mention_counts_until_it_is_read(Team { ada, bob, room, .. }: Team) {

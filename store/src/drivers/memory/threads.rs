@@ -6,10 +6,7 @@ use protocol::{Millis, RoomId, Seq, UserId};
 use super::{MemoryStore, State};
 use crate::{
     StoreError, Threads,
-    traits::{
-        paging::MAX_EXAMINED,
-        threads::{FollowedThread, MAX_FOLLOWED, Participants, ThreadEntry},
-    },
+    traits::threads::{FollowedThread, MAX_FOLLOWED, Participants, ThreadEntry},
 };
 
 /// How a user sees a thread. `following` is `None` until they are in it.
@@ -79,13 +76,15 @@ impl Threads for MemoryStore {
         Ok(threads.map(|((_, _, root), view)| view.of(room, *root)).collect())
     }
 
-    async fn rooms_with_threads(&self, user: UserId) -> Result<Vec<RoomId>, StoreError> {
-        let of_user = (user, RoomId::from_u128(0), 0)..=(user, RoomId::from_u128(u128::MAX), Seq::MAX);
-        let mut rooms: Vec<RoomId> =
-            self.state().threads.range(of_user).map(|((_, room, _), _)| *room).collect();
-        rooms.dedup();
-        rooms.truncate(MAX_EXAMINED);
-        Ok(rooms)
+    async fn threads_after(
+        &self,
+        user: UserId,
+        after: Option<RoomId>,
+    ) -> Result<Vec<FollowedThread>, StoreError> {
+        let first = after.map_or((user, RoomId::from_u128(0), 0), |room| (user, room, Seq::MAX));
+        let state = self.state();
+        let threads = state.threads.range(first..=(user, RoomId::from_u128(u128::MAX), Seq::MAX));
+        Ok(threads.take(MAX_FOLLOWED).map(|((_, room, root), view)| view.of(*room, *root)).collect())
     }
 
     async fn thread_of(&self, user: UserId, room: RoomId, root: Seq) -> Result<FollowedThread, StoreError> {

@@ -343,7 +343,7 @@ statements! {
     threads_in: Read =
         "SELECT room, root, following, read FROM {ks}.followed_thread WHERE user = ? AND room = ?
          ORDER BY room DESC, root DESC LIMIT ?";
-    thread_rooms: Read = "SELECT room FROM {ks}.followed_thread WHERE user = ? AND room > ? LIMIT ?";
+    threads_after: Read = "SELECT room, root, following, read FROM {ks}.followed_thread WHERE user = ? AND room > ? LIMIT ?";
     thread_of: Read =
         "SELECT following, read FROM {ks}.followed_thread WHERE user = ? AND room = ? AND root = ?";
     following_written: Read =

@@ -16,7 +16,6 @@ use crate::{
     StoreError, Threads,
     traits::{
         log::bucket_of,
-        paging::MAX_EXAMINED,
         threads::{FollowedThread, MAX_FOLLOWED, Participants, ThreadEntry},
     },
 };
@@ -122,6 +121,12 @@ impl Core {
     }
 }
 
+fn followed_thread(
+    (room, root, following, read): (RoomId, Seq, Option<bool>, Option<Seq>),
+) -> FollowedThread {
+    FollowedThread { room, root, following, read: read.unwrap_or(0) }
+}
+
 #[async_trait]
 impl Threads for ScyllaStore {
     async fn thread_entries(
@@ -168,26 +173,18 @@ impl Threads for ScyllaStore {
     async fn threads_in(&self, user: UserId, room: RoomId) -> Result<Vec<FollowedThread>, StoreError> {
         let values = (user.to_bytes(), room.to_bytes(), limit(MAX_FOLLOWED));
         let found = self.core.rows(&self.core.statements.threads_in, values).await?;
-        let thread = |(room, root, following, read): (RoomId, Seq, Option<bool>, Option<Seq>)| {
-            FollowedThread { room, root, following, read: read.unwrap_or(0) }
-        };
-        Ok(found.into_iter().map(thread).collect())
+        Ok(found.into_iter().map(followed_thread).collect())
     }
 
-    async fn rooms_with_threads(&self, user: UserId) -> Result<Vec<RoomId>, StoreError> {
-        let mut rooms: Vec<RoomId> = Vec::new();
-        loop {
-            // The next read skips the other threads of the last room.
-            let after = rooms.last().map_or_else(Vec::new, |room| room.to_bytes().to_vec());
-            let values = (user.to_bytes(), after, limit(MAX_FOLLOWED));
-            let found: Vec<(RoomId,)> = self.core.rows(&self.core.statements.thread_rooms, values).await?;
-            rooms.extend(found.iter().map(|(room,)| *room));
-            rooms.dedup();
-            if found.len() < MAX_FOLLOWED || rooms.len() >= MAX_EXAMINED {
-                rooms.truncate(MAX_EXAMINED);
-                return Ok(rooms);
-            }
-        }
+    async fn threads_after(
+        &self,
+        user: UserId,
+        after: Option<RoomId>,
+    ) -> Result<Vec<FollowedThread>, StoreError> {
+        let after = after.map_or_else(Vec::new, |room| room.to_bytes().to_vec());
+        let values = (user.to_bytes(), after, limit(MAX_FOLLOWED));
+        let found = self.core.rows(&self.core.statements.threads_after, values).await?;
+        Ok(found.into_iter().map(followed_thread).collect())
     }
 
     async fn thread_of(&self, user: UserId, room: RoomId, root: Seq) -> Result<FollowedThread, StoreError> {

@@ -11,10 +11,7 @@ use super::{
 };
 use crate::{
     StoreError, Threads,
-    traits::{
-        paging::MAX_EXAMINED,
-        threads::{FollowedThread, MAX_FOLLOWED, Participants, ThreadEntry},
-    },
+    traits::threads::{FollowedThread, MAX_FOLLOWED, Participants, ThreadEntry},
 };
 
 const VIEW: &str = "SELECT room, root, following, read FROM thread_view";
@@ -106,9 +103,14 @@ impl Threads for SqliteStore {
         self.all(sql, (user.to_bytes(), room.to_bytes(), codec::rows(MAX_FOLLOWED)), view).await
     }
 
-    async fn rooms_with_threads(&self, user: UserId) -> Result<Vec<RoomId>, StoreError> {
-        let sql = "SELECT DISTINCT room FROM thread_view WHERE user = ?1 ORDER BY room LIMIT ?2";
-        self.all(sql, (user.to_bytes(), codec::rows(MAX_EXAMINED)), |row| codec::room_id(row, 0)).await
+    async fn threads_after(
+        &self,
+        user: UserId,
+        after: Option<RoomId>,
+    ) -> Result<Vec<FollowedThread>, StoreError> {
+        let sql = format!("{VIEW} WHERE user = ?1 AND room > ?2 ORDER BY room, root LIMIT ?3");
+        let after = after.map_or_else(Vec::new, |room| room.to_bytes().to_vec());
+        self.all(sql, (user.to_bytes(), after, codec::rows(MAX_FOLLOWED)), view).await
     }
 
     async fn thread_of(&self, user: UserId, room: RoomId, root: Seq) -> Result<FollowedThread, StoreError> {

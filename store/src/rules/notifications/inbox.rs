@@ -185,6 +185,19 @@ pub async fn in_room(
     Ok(items)
 }
 
+/// The entries of a user's newest records, without a look at the entries themselves.
+///
+/// # Errors
+/// When the store fails.
+pub async fn newest_recorded(
+    store: &dyn Store,
+    user: UserId,
+    now: Millis,
+) -> Result<HashSet<(RoomId, Seq)>, StoreError> {
+    let records = current_records(store, user, None, 0, now).await?;
+    Ok(records.iter().map(|record| (record.room, record.seq)).collect())
+}
+
 /// The records after a place that are neither expired nor replaced: all of them, or more than `enough`. It starts at the newest,
 /// because a record replaces older ones.
 async fn current_records(
@@ -251,34 +264,35 @@ async fn read_room(
 /// The items for those of these entries that are messages of other users, or reactions to the user's own. They follow the read marks.
 async fn items_at(readable: Readable<'_>, user: UserId, seqs: &[Seq]) -> Result<Vec<InboxItem>, StoreError> {
     let (store, room) = (readable.store(), readable.room());
-    let entries = readable.entries(seqs).await?;
-    let targets = entries.values().filter_map(|entry| entry.target);
-    let wanted: BTreeSet<Seq> = targets.chain(seqs.iter().copied()).collect();
-    let messages = readable.messages(&Vec::from_iter(wanted)).await?;
-    let message = |seq: Seq| messages.iter().find(|one| one.entry.seq == seq && one.entry.body.is_some());
+    let mut rows = readable.rows(seqs).await?;
+    rows.retain(|row| row.from != user && (row.kind.is_message() || row.kind == Kind::Reaction));
+    let entries = Vec::from_iter(rows.iter().map(|row| readable.entry(row)));
+    let targets = readable.rows(&Vec::from_iter(rows.iter().filter_map(|row| row.target))).await?;
+    rows.extend(targets.into_iter().filter(|row| row.from == user && row.kind.is_message()));
+    let current = readable.current(&rows).await?;
+    let message = |seq: Seq| current.get(&seq).filter(|one| one.entry.body.is_some());
     let item = |entry: &Entry| {
         let is_in_thread = ThreadReply::of(&entry.kind, entry.target, entry.body.as_ref()?).is_some();
         let target =
             entry.target.and_then(message).filter(|target| target.entry.from == user && !is_in_thread);
-        let (reason, entry) = match (&entry.kind, target) {
+        let reason = match (&entry.kind, target) {
             (Kind::Reaction, None) => return None,
-            (Kind::Reaction, Some(_)) => (Reason::Reaction, entry.clone().into()),
-            (_, Some(_)) => (Reason::Reply, message(entry.seq)?.clone()),
-            (_, None) if mentions(entry, user) => (Reason::Mention, message(entry.seq)?.clone()),
-            (_, None) => (Reason::Message, message(entry.seq)?.clone()),
+            (Kind::Reaction, Some(_)) => Reason::Reaction,
+            (_, Some(_)) => Reason::Reply,
+            (_, None) if mentions(entry, user) => Reason::Mention,
+            (_, None) => Reason::Message,
         };
         Some(InboxItem {
             reason,
             room,
-            entry,
+            entry: message(entry.seq)?.clone(),
             target: target.cloned(),
             is_unread: false,
             is_after_mark: false,
             has_state: false,
         })
     };
-    let mut items: Vec<InboxItem> =
-        entries.values().filter(|entry| entry.from != user).filter_map(item).collect();
+    let mut items: Vec<InboxItem> = entries.iter().filter_map(item).collect();
     let joined_seq = store.member(room, user).await?.map_or(0, |member| member.joined_seq);
     let mut read = ReadState::load(store, user, room, joined_seq).await?;
     for item in &mut items {

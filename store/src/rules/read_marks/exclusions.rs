@@ -87,6 +87,8 @@ pub struct UnreadPart {
     pub head: Seq,
     /// The messages that mention the user by name.
     pub mentions: Vec<Seq>,
+    /// Whether a message in it may mention everybody.
+    pub has_room_mentions: bool,
 }
 
 /// A message that its room's totals include.
@@ -175,7 +177,7 @@ impl Authorship {
         &self,
         store: &dyn Store,
         exclusions: &Exclusions,
-        UnreadPart { room, mark, head, mentions }: &UnreadPart,
+        UnreadPart { room, mark, head, mentions, has_room_mentions }: &UnreadPart,
     ) -> Result<DeletedMessages, StoreError> {
         let done = exclusions.done_after(*room, *mark);
         let (mut named, mut messages) = (BTreeSet::from_iter(done.iter().copied()), Vec::new());
@@ -189,6 +191,9 @@ impl Authorship {
             named.retain(|seq| (mark + 1..=after).contains(seq));
         }
         named.retain(|seq| seq <= head);
+        // A mention by name counts, so its row could only add that it mentions everybody.
+        let is_known = |seq: &Seq| !has_room_mentions && done.contains(seq) && mentions.contains(seq);
+        let known = Vec::from_iter(named.extract_if(.., is_known).map(|seq| (seq, false)));
         if !named.is_empty() {
             messages.extend(store.rows_at(*room, &named).await?.iter().filter_map(Counted::of));
         }
@@ -200,6 +205,7 @@ impl Authorship {
             .into_iter()
             .filter(is_excluded)
             .map(|message| (message.seq, message.mentions_room))
+            .chain(known)
             .collect())
     }
 

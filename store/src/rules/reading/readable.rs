@@ -139,11 +139,17 @@ impl<'a> Readable<'a> {
     /// # Errors
     /// When the store fails.
     pub async fn messages(&self, seqs: &[Seq]) -> Result<Vec<CurrentMessage>, StoreError> {
-        let Self { store, room, end, .. } = *self;
         let mut rows = self.rows(seqs).await?;
         rows.retain(|row| row.kind.is_message());
-        let targets: BTreeSet<Seq> =
-            rows.iter().filter(|row| row.body.is_some()).map(|row| row.seq).collect();
+        let mut messages = self.current(&rows).await?;
+        Ok(seqs.iter().filter_map(|seq| messages.remove(seq)).collect())
+    }
+
+    /// These [rows](Self::rows) of messages and reactions as they are now.
+    pub(crate) async fn current(&self, rows: &[Row]) -> Result<BTreeMap<Seq, CurrentMessage>, StoreError> {
+        let Self { store, room, end, .. } = *self;
+        let is_editable = |row: &&Row| row.kind.is_message() && row.body.is_some();
+        let targets: BTreeSet<Seq> = rows.iter().filter(is_editable).map(|row| row.seq).collect();
         let mut edits = log_index::edits_of(store, room, &targets, end.head).await?;
         let all: Vec<Seq> = rows.iter().map(|row| row.seq).chain(edits.iter().map(|edit| edit.seq)).collect();
         let deleted = deleted_among(store, room, all, end).await?;
@@ -151,7 +157,7 @@ impl<'a> Readable<'a> {
         let sent = |row: &Row| (row.seq, withhold_deleted(self.entry(row), &deleted).into());
         let mut messages: BTreeMap<Seq, CurrentMessage> = rows.iter().map(sent).collect();
         self.apply_newest(&mut messages, edits).await?;
-        Ok(seqs.iter().filter_map(|seq| messages.remove(seq)).collect())
+        Ok(messages)
     }
 
     /// The version that a message had at this time: the message itself, or its newest edit until then that is not deleted.

@@ -94,7 +94,9 @@ impl UnreadState {
         if self.excluded.asked.insert((user, room)) {
             let mentions =
                 self.mentions.get(&(user, room)).into_iter().flat_map(|all| all.keys().copied()).collect();
-            let part = UnreadPart { room, mark: mark.seq, head: watched.head.seq, mentions };
+            let has_room_mentions = watched.head.since(mark).1.is_none_or(|unread| unread.room_mentions > 0);
+            let part =
+                UnreadPart { room, mark: mark.seq, head: watched.head.seq, mentions, has_room_mentions };
             self.excluded.requests.push(ExclusionLookup { user, exclusions, part, head: watched.head });
         }
     }
