@@ -160,7 +160,9 @@ export class RoomPeople {
 
   /** Whether the user may mention everybody. */
   get mayCallAll(): boolean {
-    return mayMentionAll(this.room(), isSmallRoom(this.room().member_count ?? Infinity, this.#all()));
+    // The view has no `member_count`, so that number arrives a moment after the room has opened.
+    const count = this.room().member_count ?? (this.#isComplete ? 0 : Infinity);
+    return mayMentionAll(this.room(), isSmallRoom(count, this.#all()));
   }
 
   /** Whose name, or a word of it, begins like `text`. `only`: looks among those whom a message mentions. */
