@@ -124,6 +124,44 @@ test("closing an unread conversation sends no receipt", async () => {
   await counts(0);
 });
 
+test("a page that has not opened the inbox counts kept mentions and those in threads, and has the earlier inbox offline", async () => {
+  const { page } = ada;
+  const { id: shed } = await cyd.rest.createRoom({ name: "Shed", visibility: "public" });
+  await otherDevice.rest.join(shed);
+  await go("#/inbox");
+  const kept = await post(cyd, shed, mention("Where is the saw?"));
+  await row("Where is the saw?").waitFor();
+  await go(`#/room/${direct}`);
+  await page.getByRole("region", { name: "Inbox" }).getByRole("button", { name: "Close" }).click();
+  // A copy with this later message has the inbox's row, too.
+  await post(cyd, shed, { text: "Never mind" });
+  await ada.hasCopied("Never mind");
+  await page.goto("about:blank");
+
+  await otherDevice.rest.changeInbox(shed, { unread: [kept] });
+  const root = await post(otherDevice, shed, { text: "On the shelf" });
+  const replies = [await post(cyd, shed, mention("Which one?"), root), await post(cyd, shed, mention("Found it"), root)];
+  await page.goto(server.page);
+  await ada.ready();
+  await counts(3);
+  replies.push(await post(cyd, shed, mention("It is blunt"), root));
+  await counts(4);
+  await otherDevice.rest.changeInbox(shed, { done: [replies[0]!] });
+  await counts(3);
+  await ada.hasCopied("It is blunt");
+
+  await ada.offline(true);
+  await page.reload();
+  await go("#/inbox");
+  await open("Where is the saw?");
+  await ada.hears("Where is the saw?");
+  await counts(2);
+  await ada.offline(false);
+  await row("Found it").waitFor();
+  await otherDevice.rest.changeInbox(shed, { done: replies });
+  await counts(0);
+});
+
 test("a user who is blocked on their card is hidden everywhere, and is not told", async () => {
   const { page } = ada;
   const eve = await connectUser(server, "eve");
