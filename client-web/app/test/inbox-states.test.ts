@@ -156,7 +156,7 @@ test.each([
   const { shown } = view;
   onTestFinished(() => void (view.shown = shown));
   await announce(listed(3, true), listed(11, false), listed(12, false), listed(14, false));
-  view.shown = { inbox };
+  view.shown = { ...shown, inbox };
   const items = { "rooms/yard": { ...yard, read_seq: 11 }, "inbox/yard/14": { ...listed(14, true), has_state: true } };
   view.heard({ type: "view", remove: [""], items, complete: true });
   onTestFinished(() => view.clear());

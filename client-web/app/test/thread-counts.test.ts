@@ -20,6 +20,7 @@ vi.hoisted(() => {
   for (const [name, value] of Object.entries(page)) vi.stubGlobal(name, value);
 });
 
+const ALL_THREADS = { ...BASIC_LISTS, only_unread_threads: false };
 const { rookery, threads } = chat;
 const find = vi.spyOn(rookery.rest, "findFollowedThreads");
 const thread = (unread: number, root = 1, read_seq = root) =>
@@ -36,7 +37,7 @@ const unread = (root = 1) => threads.find("yard", root)?.unread;
 account.enter("ada", false);
 
 beforeEach(() => {
-  rookery.view.shown = { threads: LISTED.threads };
+  rookery.view.shown = ALL_THREADS;
   snapshot(thread(1, 1, 100));
   snapshot(thread(1));
   find.mockReset();
@@ -83,7 +84,7 @@ test("a thread that a snapshot of the unread ones lacks is read, and stays liste
   expect([threads.find("yard", 1), unread(2)]).toMatchObject([{ unread: 0, read_seq: 4 }, 1]);
   // The user may have stopped following it.
   expect([threads.isFollowing("yard", 1), threads.isFollowing("yard", 2)]).toEqual([undefined, true]);
-  rookery.view.shown = { threads: LISTED.threads };
+  rookery.view.shown = ALL_THREADS;
   snapshot(thread(1, 2));
   expect(threads.find("yard", 1)).toBeUndefined();
 });
