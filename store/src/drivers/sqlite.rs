@@ -53,7 +53,7 @@ use std::{
     fs::File,
     path::{Path, PathBuf},
     sync::Arc,
-    time::Instant,
+    time::{Duration, Instant},
 };
 
 use rusqlite::{Connection, OpenFlags, config::DbConfig};
@@ -72,6 +72,8 @@ use write_thread::WriteThread;
 
 /// File name of the database in the data folder.
 const DATABASE: &str = "rookery.db";
+/// Only tools of operators lock the file, and only briefly.
+const BUSY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// When a commit is durable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -285,8 +287,7 @@ fn open_for_reading(file: &Path) -> Result<Connection, SqliteError> {
 }
 
 fn prepare(db: &Connection) -> Result<(), SqliteError> {
-    // Only tools of operators lock the file, and only briefly.
-    db.busy_timeout(std::time::Duration::from_secs(2))?;
+    db.busy_timeout(BUSY_TIMEOUT)?;
     db.set_prepared_statement_cache_capacity(128);
     // Otherwise SQLite may plan a statement anew for each value, which takes longer than our queries.
     db.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_QPSG, true)?;

@@ -1,7 +1,7 @@
 //! The embedded store buffers small appends of all rooms before it moves them to the rooms' logs. This must not be
 //! visible.
 
-use std::{fs, path::Path, sync::Arc};
+use std::{fs, path::Path, sync::Arc, time::Duration};
 
 use protocol::{Body, RoomId, Seq, WriterId};
 use rookery_store::{
@@ -11,7 +11,10 @@ use rookery_store::{
     traits::{log::Row, members::DerivedUpdates},
 };
 use rusqlite::Connection;
-use tokio::task::JoinSet;
+use tokio::{
+    task::JoinSet,
+    time::{interval, sleep, timeout},
+};
 
 use crate::{
     sqlite::migration,
@@ -198,6 +201,50 @@ async fn what_is_erased_is_nowhere_in_the_tables() {
         let sql = format!("SELECT count(*) FROM {table} WHERE body IS NOT NULL");
         assert_eq!(db.query_row(&sql, [], |row| row.get::<_, i64>(0)).unwrap(), 0, "{table}");
     }
+}
+
+#[tokio::test]
+async fn what_is_erased_leaves_the_files_of_a_store_that_stays_open() {
+    let folder = tempfile::tempdir().unwrap();
+    let store = open(folder.path());
+    let owner = append(&store, owner_of(&*store, ROOM).await, 3).await.unwrap();
+    let text = format!("1 in {ROOM}");
+    let has_text = || {
+        let files = ["rookery.db", "rookery.db-wal"].map(|name| fs::read(folder.path().join(name)).unwrap());
+        files.iter().any(|bytes| String::from_utf8_lossy(bytes).contains(&text))
+    };
+    assert!(has_text());
+    assert!(store.erase(ROOM, &store.rows_after(ROOM, 0, owner.head(), 100).await.unwrap()).await.unwrap());
+    let gone = async {
+        while has_text() {
+            sleep(Duration::from_millis(20)).await;
+        }
+    };
+    timeout(Duration::from_secs(20), gone)
+        .await
+        .expect("an erasure does not wait for the next regular merge");
+}
+
+#[tokio::test]
+async fn messages_with_pauses_between_them_are_moved_together() {
+    let folder = tempfile::tempdir().unwrap();
+    let store = open(folder.path());
+    let (mut owner, mut pace) = (owner_of(&*store, ROOM).await, interval(Duration::from_millis(400)));
+    for _ in 0..5 {
+        pace.tick().await;
+        owner = append(&store, owner, 1).await.unwrap();
+    }
+    let buffered: i64 =
+        file(folder.path()).query_row("SELECT count(*) FROM arrival", [], |row| row.get(0)).unwrap();
+    assert!(buffered >= 2, "{buffered}");
+}
+
+#[tokio::test]
+async fn the_end_of_a_log_is_read_while_writes_have_to_wait() {
+    let folder = tempfile::tempdir().unwrap();
+    let store = open(folder.path());
+    let (_lock, owner) = with_waiting_rows(&store, folder.path(), owner_of(&*store, ROOM).await).await;
+    assert_eq!(store.bucket_header(ROOM, 0).await.unwrap().unwrap().last_seq, owner.head());
 }
 
 #[tokio::test]

@@ -64,6 +64,8 @@ pub(super) struct BufferedLog {
     has_savepoint: bool,
     /// A commit failed, so the index may differ from the table and has to be rebuilt.
     must_reload: bool,
+    /// Rows have lost their content since [`Self::take_erasure`].
+    has_erased: bool,
 }
 
 #[derive(Debug, Default)]
@@ -93,6 +95,7 @@ impl BufferedLog {
             uncommitted: Uncommitted::default(),
             has_savepoint: false,
             must_reload: false,
+            has_erased: false,
         };
         buffered_log.reload()?;
         Ok(buffered_log)
@@ -192,6 +195,12 @@ impl BufferedLog {
     /// The current job changes or removes rows that readers may have in memory.
     pub(super) fn changes_rows(&mut self, room: RoomId) {
         self.uncommitted.changed.push(room);
+        self.has_erased = true;
+    }
+
+    /// Whether rows have lost their content since the last call.
+    pub(super) fn take_erasure(&mut self) -> bool {
+        std::mem::take(&mut self.has_erased)
     }
 
     /// Moves all buffered rows of a room to its log.
@@ -252,6 +261,11 @@ impl BufferedLog {
     /// Whether each commit has to move some rows.
     pub(super) fn is_over_limit(&self) -> bool {
         self.buffered_rows > MAX_BUFFERED_ROWS
+    }
+
+    /// Whether enough rows are buffered to fill a commit that moves them.
+    pub(super) fn has_many_rows(&self) -> bool {
+        self.buffered_rows >= FLUSH_ROWS
     }
 
     /// A measure of the remaining work: buffered rows to move and moved rows to delete.

@@ -20,12 +20,17 @@ use std::{
         mpsc::{Receiver, SyncSender, TryRecvError, sync_channel},
     },
     thread::{self, JoinHandle},
+    time::Duration,
 };
 
 use rusqlite::{Connection, DEFAULT_NAME, wal::CheckpointMode};
 
+use super::BUSY_TIMEOUT;
+
 /// Pages (4 KiB each) in the write-ahead log above which it is copied even under load: 32 MiB.
 const MAX_LOG_PAGES: usize = 8192;
+/// Pages that are worth a copy whenever the write thread is idle: 4 MiB.
+const LONG_LOG_PAGES: usize = 1024;
 /// The write-ahead log's file is truncated to this size when the log restarts.
 pub(super) const LOG_BYTES: u32 = 64 << 20;
 /// How often the thread copies per request. The second copy takes what was appended during the first.
@@ -101,6 +106,21 @@ impl Checkpointer {
             self.stage = Stage::Copying;
         }
         is_free
+    }
+
+    /// Whether the log is long enough for a copy to be worth its syncs.
+    pub(super) fn is_long(&self) -> bool {
+        self.pages.load(Relaxed) >= LONG_LOG_PAGES
+    }
+
+    /// Copies the whole log on this thread and truncates its file, which may have erased text beyond the part in use. Returns `false`
+    /// at once if a reader or a copy prevents that.
+    pub(super) fn empty(&mut self, db: &Connection) -> bool {
+        if self.is_copying() || db.busy_timeout(Duration::ZERO).is_err() {
+            return false;
+        }
+        let is_busy = db.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |row| row.get::<_, bool>(0));
+        db.busy_timeout(BUSY_TIMEOUT).is_ok() && matches!(is_busy, Ok(false))
     }
 
     fn is_copying(&mut self) -> bool {

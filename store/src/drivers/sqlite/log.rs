@@ -15,7 +15,6 @@ use super::{
     },
     members::{expire_marks, put_derived},
     query::ConnectionExt,
-    read_pool::thread_connection,
     retention,
     row_cache::{BLOCK_ROWS, block_of},
     write_buffer::{RowSelection, in_snapshot, with_buffered_rows},
@@ -64,14 +63,8 @@ impl RoomLog for SqliteStore {
 
     async fn bucket_header(&self, room: RoomId, bucket: u64) -> Result<Option<BucketHeader>, StoreError> {
         let last_append = self.write_buffer.last_append(room);
-        if let Some(db) = thread_connection() {
-            // A read task only needs the state at the time of its call, so it can read here instead of asking the write
-            // thread.
-            let found = bucket_header(&db, room, bucket).map_err(SqliteError::without_effect)?;
-            return Ok(found.map(|header| with_last_append(header, bucket, last_append)));
-        }
-        // On the write thread, because only there table and buffer are consistent between two appends.
-        self.write_log(move |buffered_log| buffered_log.bucket_header(room, bucket)).await
+        let found = self.read(move |db| bucket_header(db, room, bucket)).await?;
+        Ok(found.map(|header| with_last_append(header, bucket, last_append)))
     }
 
     async fn create_bucket(

@@ -105,7 +105,7 @@ impl ReadPool {
 }
 
 /// This thread's connection, if it belongs to the pool.
-pub(super) fn thread_connection() -> Option<Rc<Connection>> {
+fn thread_connection() -> Option<Rc<Connection>> {
     THREAD_CONNECTION.with_borrow(Clone::clone)
 }
 

@@ -13,7 +13,7 @@ use std::{
         mpsc::{Receiver, RecvTimeoutError, SyncSender, TrySendError, sync_channel},
     },
     thread::{self, JoinHandle},
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use rusqlite::Connection;
@@ -27,8 +27,10 @@ use crate::StoreError;
 
 /// Most jobs in one transaction. Bounds how long the first job waits for the last.
 const MAX_GROUP: usize = 256;
-/// After this time without jobs, the thread moves buffered rows and merges the write-ahead log.
+/// After this time without jobs, the thread may move buffered rows and merge the write-ahead log.
 const IDLE_TIMEOUT: Duration = Duration::from_millis(250);
+/// That takes six syncs, so a few small writes wait for others for this long.
+const MERGE_INTERVAL: Duration = Duration::from_secs(30);
 /// How long the gaps of pages may delay a stop.
 const CLEAR_TIME_LIMIT: Duration = Duration::from_secs(2);
 
@@ -154,10 +156,10 @@ fn serve(
     runtime: Option<Handle>,
 ) {
     let mut group: Vec<Box<dyn WriteJob>> = Vec::new();
-    let mut is_dirty = true;
+    let mut merge = Merge { due: Some(Instant::now()), has_erased: false };
     let mut is_open = true;
     while is_open {
-        match next(buffered_log, &mut checkpointer, queue, &mut is_dirty) {
+        match next(buffered_log, &mut checkpointer, queue, &mut merge) {
             Some(WriteMessage::Run(job)) => group.push(job),
             Some(WriteMessage::Stop) | None => break,
         }
@@ -176,7 +178,7 @@ fn serve(
         if let Err(error) = &committed {
             tracing::error!(%error, writes = group.len(), "a group of writes failed");
         }
-        is_dirty = true;
+        merge.after_commit(buffered_log, &checkpointer);
         send_results(&mut group, committed, runtime.as_ref());
         checkpointer.after_commit(buffered_log.db());
     }
@@ -216,15 +218,45 @@ fn count(counters: &WriteCounters, writes: u64, committed: bool) {
     counters.largest_group.fetch_max(writes, Ordering::Relaxed);
 }
 
-/// The next job. While there is none, moves buffered rows and merges the log.
+/// When the buffered rows and the write-ahead log have to be merged into the database.
+struct Merge {
+    /// `None` if nothing was written since the last time.
+    due: Option<Instant>,
+    /// The files may still have text that was erased.
+    has_erased: bool,
+}
+
+impl Merge {
+    fn after_commit(&mut self, buffered_log: &mut BufferedLog, checkpointer: &Checkpointer) {
+        let has_erased = buffered_log.take_erasure();
+        self.has_erased |= has_erased;
+        if has_erased || buffered_log.has_many_rows() || checkpointer.is_long() {
+            self.due = Some(Instant::now());
+        }
+        self.due.get_or_insert_with(|| Instant::now() + MERGE_INTERVAL);
+    }
+
+    fn run(&mut self, db: &Connection, checkpointer: &mut Checkpointer) {
+        self.due = None;
+        if self.has_erased && checkpointer.empty(db) {
+            self.has_erased = false;
+        } else if !checkpointer.request() {
+            self.due = Some(Instant::now());
+        } else if self.has_erased {
+            self.due = Some(Instant::now() + MERGE_INTERVAL);
+        }
+    }
+}
+
+/// The next job. While there is none, moves buffered rows and merges the log when that is due.
 fn next(
     buffered_log: &mut BufferedLog,
     checkpointer: &mut Checkpointer,
     queue: &Receiver<WriteMessage>,
-    is_dirty: &mut bool,
+    merge: &mut Merge,
 ) -> Option<WriteMessage> {
-    while *is_dirty {
-        match queue.recv_timeout(IDLE_TIMEOUT) {
+    while let Some(due) = merge.due {
+        match queue.recv_timeout(IDLE_TIMEOUT.max(due.saturating_duration_since(Instant::now()))) {
             Ok(message) => return Some(message),
             Err(RecvTimeoutError::Disconnected) => return None,
             Err(RecvTimeoutError::Timeout) => {}
@@ -234,7 +266,7 @@ fn next(
                 return Some(message);
             }
         }
-        *is_dirty = !checkpointer.request();
+        merge.run(buffered_log.db(), checkpointer);
     }
     queue.recv().ok()
 }
