@@ -16,11 +16,13 @@
 mod backoff;
 pub mod drivers;
 mod error;
+mod keyed_lock;
 pub mod records;
 pub mod rules;
 pub mod traits;
 
 pub use error::StoreError;
+pub use keyed_lock::KeyedLock;
 pub use rules::people::fold::fold;
 pub use traits::{
     accounts::Accounts, audit::Audit, documents::Documents, emails::Emails, files::Files,

@@ -6,11 +6,7 @@
 mod domains;
 mod fetch;
 
-use std::{
-    collections::HashMap,
-    sync::{Arc, Mutex, PoisonError, Weak},
-    time::Duration,
-};
+use std::{sync::Arc, time::Duration};
 
 use actors::{Clock, SecureRandom};
 use data_encoding::BASE64;
@@ -18,7 +14,7 @@ use files::FileStorage;
 use outbound::{GuardedClient, OutboundSettings};
 use protocol::{Millis, RoomId, UserId};
 use store::{
-    Store, StoreError,
+    KeyedLock, Store, StoreError,
     rules::programs::integrations::{CachedPreview, PagePreview, PreviewPicture, PreviewState, RecordId},
     traits::documents::{Lifetime, Record, Records},
 };
@@ -75,7 +71,7 @@ pub struct PreviewRequest<'a> {
 pub struct Previews {
     parts: PreviewParts,
     /// Readers of one address on this node wait in line, so that only one asks the store.
-    turns: Mutex<HashMap<RecordId, Weak<tokio::sync::Mutex<()>>>>,
+    turns: KeyedLock<RecordId>,
 }
 
 impl Previews {
@@ -96,7 +92,7 @@ impl Previews {
 
     /// Previews with these parts.
     pub fn new(parts: PreviewParts) -> Arc<Self> {
-        Arc::new(Self { parts, turns: Mutex::default() })
+        Arc::new(Self { parts, turns: KeyedLock::default() })
     }
 
     /// The preview of a link, if it has one. `may_fetch` is asked before a request to another server.
@@ -114,8 +110,7 @@ impl Previews {
         let id = CachedPreview::id_of(request.room, url.as_str());
         let mut state = self.cached(id, request.written_at).await?;
         if matches!(state, None | Some(PreviewState::Fetching)) {
-            let turn = self.turn(id);
-            let Ok(_turn) = timeout(WAIT_DEADLINE, turn.lock()).await else { return Ok(None) };
+            let Ok(_turn) = timeout(WAIT_DEADLINE, self.turns.lock(id)).await else { return Ok(None) };
             state = match self.cached(id, request.written_at).await? {
                 None if may_fetch() => Box::pin(self.fetch_or_wait(id, url, request)).await?,
                 Some(PreviewState::Fetching) => self.wait(id, request.written_at).await?,
@@ -184,14 +179,6 @@ impl Previews {
     async fn cached(&self, id: RecordId, written_at: Millis) -> Result<Option<PreviewState>, StoreError> {
         let found = self.records().get((id.as_u128(), 0)).await?;
         Ok(found.filter(|found| self.is_valid(found, written_at)).map(|found| found.state))
-    }
-
-    fn turn(&self, id: RecordId) -> Arc<tokio::sync::Mutex<()>> {
-        let mut turns = self.turns.lock().unwrap_or_else(PoisonError::into_inner);
-        turns.retain(|_, turn| turn.strong_count() > 0);
-        let turn = turns.get(&id).and_then(Weak::upgrade).unwrap_or_default();
-        turns.insert(id, Arc::downgrade(&turn));
-        turn
     }
 
     fn is_valid(&self, cached: &CachedPreview, written_at: Millis) -> bool {

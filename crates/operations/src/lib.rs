@@ -242,7 +242,7 @@ impl Operations {
         let jobs = Arc::new(JobQueue::new(store.clone(), clock.clone(), random.clone()));
 
         let audit = subject!(Audit { store, rooms, clock, tasks; anonymous_records: one_every(1, 600) });
-        let quotas = subject!(Quotas { store; counting: Mutex::default() });
+        let quotas = subject!(Quotas { store; counting: store::KeyedLock::default() });
         let server_rights = subject!(ServerRights {
             store, rooms, providers, policy;
             administration_cache: Default::default(), is_reachable_by_others: policy.is_reachable_by_others.into()

@@ -3,16 +3,15 @@
 use std::sync::Arc;
 
 use protocol::UserId;
-use store::{Store, traits::documents::Record};
-use tokio::sync::Mutex;
+use store::{KeyedLock, Store, traits::documents::Record};
 
 use crate::error::Error;
 
 /// Counts what users create.
 pub struct Quotas {
     pub(crate) store: Arc<dyn Store>,
-    /// Held while a new record is stored and counted, so that simultaneous requests don't refuse each other.
-    pub(crate) counting: Mutex<()>,
+    /// Held for its kind and parent while a new record is stored and counted, so that simultaneous requests don't refuse each other.
+    pub(crate) counting: KeyedLock<(&'static str, u128)>,
 }
 
 impl Quotas {
@@ -23,7 +22,8 @@ impl Quotas {
         record: &R,
         check: impl FnOnce(&[R]) -> Result<(), Error>,
     ) -> Result<bool, Error> {
-        let (records, _turn) = (self.store.records::<R>(), self.counting.lock().await);
+        let (records, _turn) =
+            (self.store.records::<R>(), self.counting.lock((R::KIND.name, record.key().0)).await);
         if !records.create(record).await? {
             return Ok(false);
         }

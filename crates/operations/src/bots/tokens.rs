@@ -42,7 +42,7 @@ impl Bots {
         wish.scopes.dedup();
         let check =
             |count| Error::limit(count, MAX_TOKENS, format!("a bot can have at most {MAX_TOKENS} tokens"));
-        let turn = self.quotas.counting.lock().await;
+        let turn = self.quotas.counting.lock((BotToken::KIND.name, bot.as_u128())).await;
         let (valid, expired) = self.tokens_of(bot).await?;
         check(valid.len() + 1)?;
         let (token, text) = self.credentials.create_bot_token(bot, caller.user, wish).await?;

@@ -10,10 +10,9 @@ use protocol::{
     entry::{RoomChange, Visibility},
 };
 use serde::{Deserialize, Serialize};
-use tokio::sync::Mutex;
 
 use crate::{
-    Store, StoreError,
+    KeyedLock, Store, StoreError,
     backoff::Backoff,
     traits::{
         members::{MemberRecord, MemberState, RoomRecord},
@@ -38,8 +37,6 @@ const UNANSWERED: Millis = 30 * DAY;
 const MAX_STORED: usize = 250;
 /// Attempts to replace a value that other servers change, too.
 const TRIES: u32 = 8;
-/// Locks among which users are spread.
-const LOCKS: u128 = 64;
 /// Rooms per query.
 const PAGE: usize = 1_000;
 
@@ -163,13 +160,13 @@ enum RequestState {
 pub struct StrangerLimits {
     store: Arc<dyn Store>,
     /// So that the requests of one server don't make each other's writes fail.
-    locks: Vec<Mutex<()>>,
+    locks: KeyedLock<UserId>,
 }
 
 impl StrangerLimits {
     /// The limits in this store.
     pub fn new(store: Arc<dyn Store>) -> Self {
-        Self { store, locks: (0..LOCKS).map(|_| Mutex::default()).collect() }
+        Self { store, locks: KeyedLock::default() }
     }
 
     /// Counts a request to `to`, unless there are too many. A repeat is counted once.
@@ -177,7 +174,7 @@ impl StrangerLimits {
     /// # Errors
     /// When the store fails. The request may be counted.
     pub async fn request(&self, to: UserId, new: Request) -> Result<RequestOutcome, StoreError> {
-        let _turn = self.lock(to).lock().await;
+        let _turn = self.locks.lock(to).await;
         let mut backoff = Backoff::new(new.room.as_u128());
         loop {
             let (old, mut received) = self.read(to).await?;
@@ -202,7 +199,7 @@ impl StrangerLimits {
     /// # Errors
     /// When the store fails.
     pub async fn notification(&self, to: UserId, now: Millis) -> Result<bool, StoreError> {
-        let _turn = self.lock(to).lock().await;
+        let _turn = self.locks.lock(to).await;
         let mut backoff = Backoff::new(to.as_u128() ^ u128::from(now));
         let latest = now + NOTIFICATION_BURST * NOTIFICATION_INTERVAL;
         loop {
@@ -256,10 +253,6 @@ impl StrangerLimits {
             MemberState::Left if room.visibility != Visibility::Direct => RequestState::Declined,
             MemberState::Left | MemberState::Kicked | MemberState::Banned => RequestState::Absent,
         })
-    }
-
-    fn lock(&self, user: UserId) -> &Mutex<()> {
-        &self.locks[(user.as_u128() % LOCKS) as usize]
     }
 
     async fn read(&self, user: UserId) -> Result<(Option<String>, Received), StoreError> {
