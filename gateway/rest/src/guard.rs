@@ -27,7 +27,7 @@ pub(crate) use self::checked::{Checked, Item};
 use crate::{
     context::Rest,
     extract::{address, bearer, refuse_unread_body},
-    problem::Problem,
+    problem::{FailureReason, Problem},
     routes,
     routes::{Permission, Route},
     unknown_fields,
@@ -200,16 +200,21 @@ pub(crate) async fn observe(State(rest): State<Rest>, request: Request, next: Ne
     if request.uri().path().starts_with("/healthz/") {
         return next.run(request).await;
     }
+    let (method, matched) = (request.method().clone(), request.extensions().get::<MatchedPath>().cloned());
+    let route = matched.as_ref().map_or("none", MatchedPath::as_str);
     let span = rest.tracer.request(&telemetry::Request {
-        method: request.method().as_str(),
-        route: request.extensions().get::<MatchedPath>().map_or("none", MatchedPath::as_str),
+        method: method.as_str(),
+        route,
         server: &rest.settings.public_url,
         traceparent: request.headers().get("traceparent").and_then(|header| header.to_str().ok()),
     });
     let response = next.run(request).instrument(span.span.clone()).await;
     let status = response.status();
     if status.is_server_error() {
-        span.span.in_scope(|| tracing::warn!(status = status.as_u16(), "a request failed"));
+        let reason = response.extensions().get().map(|FailureReason(reason)| &**reason);
+        span.span.in_scope(
+            || tracing::warn!(%method, route, status = status.as_u16(), reason, "a request failed"),
+        );
     }
     span.answered(status.as_u16());
     response

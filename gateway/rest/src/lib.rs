@@ -125,10 +125,10 @@ pub fn router(parts: RestParts) -> Router {
     let routes = Router::from(router)
         .route_layer(from_fn_with_state(rest.clone(), compression::compress))
         .route_layer(from_fn_with_state(rest.clone(), guard::authenticate))
+        .route_layer(from_fn_with_state(rest.clone(), guard::limit_time))
         .route_layer(from_fn_with_state(rest.clone(), guard::observe))
         .method_not_allowed_fallback(method_not_allowed)
         .layer(DefaultBodyLimit::max(limits::FRAME_BYTES))
-        .layer(from_fn_with_state(rest.clone(), guard::limit_time))
         .layer(from_fn_with_state(rest.clone(), guard::throttle))
         .fallback(web_client);
     let routes = match cors {

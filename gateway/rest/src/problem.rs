@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use actors::session::Refusal;
 use axum::{
-    Json,
+    Extension, Json,
     response::{IntoResponse, Response},
 };
 use files::FileError;
@@ -22,6 +22,10 @@ use utoipa::ToSchema;
 /// An error response.
 #[derive(Debug, Clone)]
 pub(crate) struct Problem(Box<Details>);
+
+/// The `detail` of a response with a 5xx status, for the log.
+#[derive(Clone)]
+pub(crate) struct FailureReason(pub(crate) Cow<'static, str>);
 
 /// The body of an error response (RFC 9457).
 #[derive(Debug, Clone, Serialize, ToSchema)]
@@ -251,7 +255,8 @@ impl IntoResponse for Problem {
     fn into_response(self) -> Response {
         let status = StatusCode::from_u16(self.0.status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
         let seconds = self.0.retry_after_ms.map(|millis| millis.div_ceil(1000).max(1));
-        let mut response = (status, Json(*self.0)).into_response();
+        let reason = status.is_server_error().then(|| Extension(FailureReason(self.0.detail.clone())));
+        let mut response = (status, reason, Json(*self.0)).into_response();
         let headers = response.headers_mut();
         headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("application/problem+json"));
         if let Some(seconds) = seconds {

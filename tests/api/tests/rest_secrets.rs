@@ -1,12 +1,19 @@
-//! What is logged never holds a secret. Alone in its file: what a process logs is shared by its tests.
+//! What is logged: each failure, and never a secret. These tests have a file of their own, because what a process logs is shared by its tests.
 #![allow(clippy::unwrap_used, reason = "a test that panics says where")]
 
 mod support;
 
-use std::sync::{Arc, Mutex};
+use std::{
+    future::pending,
+    sync::{Arc, Mutex},
+    time::Duration,
+};
 
+use rookery_gateway_rest::RestSettings;
 use serde_json::json;
-use support::rest::{PASSWORD, server, signed_in};
+use store::drivers::memory::MemoryStore;
+use support::rest::{PASSWORD, lenient, server, server_on, signed_in};
+use tracing::subscriber::DefaultGuard;
 
 /// Collects what is logged.
 #[derive(Clone, Default)]
@@ -23,8 +30,7 @@ impl std::io::Write for Log {
     }
 }
 
-#[tokio::test]
-async fn nothing_secret_is_logged_even_at_the_finest_level() {
+fn capture() -> (Log, DefaultGuard) {
     let log = Log::default();
     let writer = log.clone();
     let subscriber = tracing_subscriber::fmt()
@@ -32,7 +38,35 @@ async fn nothing_secret_is_logged_even_at_the_finest_level() {
         .with_span_events(tracing_subscriber::fmt::format::FmtSpan::FULL)
         .with_writer(move || writer.clone())
         .finish();
-    let _logged = tracing::subscriber::set_default(subscriber);
+    (log, tracing::subscriber::set_default(subscriber))
+}
+
+#[tokio::test]
+async fn a_request_that_reaches_its_deadline_is_logged_with_its_route_and_reason() {
+    let (log, _guard) = capture();
+    let (auth, rest) = lenient();
+    let stalled = MemoryStore::new().shared(Arc::new(|| Box::pin(pending())));
+    let settings = RestSettings { request_timeout: Duration::from_secs(4), ..rest };
+    let server = server_on(Arc::new(stalled), auth, settings).await;
+    let ann = server.sign_up("ann").await;
+    tokio::time::pause();
+    server
+        .post("/v1/rooms")
+        .by(&ann)
+        .json(json!({ "name": "Birds", "visibility": "private" }))
+        .send()
+        .await
+        .expect(500);
+    let logged = String::from_utf8(log.0.lock().unwrap().clone()).unwrap();
+    let is_failure = |line: &str| {
+        ["WARN", "a request failed", "/v1/rooms", "takes too long"].iter().all(|part| line.contains(part))
+    };
+    assert!(logged.lines().any(is_failure), "{logged}");
+}
+
+#[tokio::test]
+async fn nothing_secret_is_logged_even_at_the_finest_level() {
+    let (log, _guard) = capture();
     let server = server().await;
     let ann = server.sign_up("ann").await;
     let again = signed_in(&server.refresh(&ann.refresh).await.expect(200));
