@@ -16,7 +16,7 @@ use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use protocol::{Millis, RoomId, UserId, client::PresenceStatus};
 use telemetry::TraceContext;
-use tokio::{task::JoinHandle, time::Instant};
+use tokio::time::Instant;
 
 use crate::{
     messages::OpenAttempt,
@@ -26,6 +26,7 @@ use crate::{
     },
     room::RoomMessage,
     rooms::{OPEN_BYTES, Rooms},
+    ticks::PeriodicTask,
     users::{Users, presence::PresenceMessage},
 };
 
@@ -37,15 +38,6 @@ const CHECK_EVERY: Duration = Duration::from_millis(25);
 pub struct Inbound {
     pub(crate) rooms: Rooms,
     pub(crate) users: Users,
-}
-
-/// A task that checks routes and renews leases; ends when dropped.
-pub(crate) struct PeriodicTask(JoinHandle<()>);
-
-impl Drop for PeriodicTask {
-    fn drop(&mut self) {
-        self.0.abort();
-    }
 }
 
 impl ClusterHandler for Inbound {

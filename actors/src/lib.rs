@@ -62,6 +62,7 @@ pub mod streamed;
 mod test_support;
 #[cfg(test)]
 mod tests;
+mod ticks;
 pub mod users;
 
 pub use changed_rooms::ChangedRooms;

@@ -429,6 +429,11 @@ impl Rooms {
         self.context.remote.others()
     }
 
+    /// Whether this server is not part of a cluster, so that nothing ever moves to it.
+    pub fn is_alone(&self) -> bool {
+        self.context.remote.peers().is_none()
+    }
+
     /// The servers that the rooms are spread over.
     pub fn servers(&self) -> Servers {
         Servers(Arc::clone(&self.context.remote))

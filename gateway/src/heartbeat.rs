@@ -5,7 +5,7 @@ use std::{
     time::Duration,
 };
 
-use tokio::time::MissedTickBehavior;
+use tokio::{sync::Notify, time::sleep};
 use tokio_util::sync::CancellationToken;
 
 use crate::{outbox::SocketOutbox, uptime::Uptime};
@@ -13,17 +13,21 @@ use crate::{outbox::SocketOutbox, uptime::Uptime};
 /// The resolution of timers.
 const GRAIN: Duration = Duration::from_millis(100);
 
-/// How far ahead timers reach: 51 s. A later one fires early, and the session sets it again.
+/// How far ahead timers reach: 51 s, and at least half of that while the wheel sleeps. A later one fires early, and the session sets it again.
 const SLOTS: usize = 512;
 
 pub(crate) struct TimerWheel {
     uptime: Uptime,
     slots: Mutex<Slots>,
+    /// A timer was set before the slot for which the wheel waits.
+    earlier: Notify,
 }
 
 struct Slots {
     /// Timers before this slot have fired.
     next: u64,
+    /// The slot for which the wheel waits. All before it are empty.
+    awaited: u64,
     timers: Vec<Vec<Timer>>,
 }
 
@@ -36,7 +40,11 @@ struct Timer {
 impl TimerWheel {
     pub(crate) fn new(uptime: Uptime) -> Arc<Self> {
         let timers = std::iter::repeat_with(Vec::new).take(SLOTS).collect();
-        Arc::new(Self { uptime, slots: Mutex::new(Slots { next: 0, timers }) })
+        Arc::new(Self {
+            uptime,
+            slots: Mutex::new(Slots { next: 0, awaited: 0, timers }),
+            earlier: Notify::new(),
+        })
     }
 
     /// Fires at `at`, not before, and at most one grain later. Replaces the session's earlier timer.
@@ -45,14 +53,33 @@ impl TimerWheel {
         let mut slots = self.slots.lock().unwrap_or_else(PoisonError::into_inner);
         let slot = slot_of(at + GRAIN).clamp(slots.next, slots.next + SLOTS as u64 - 1);
         slots.timers[slot as usize % SLOTS].push(timer);
+        if slot < slots.awaited {
+            slots.awaited = slot;
+            self.earlier.notify_one();
+        }
     }
 
     /// Fires timers until it is stopped.
     pub(crate) async fn run(self: Arc<Self>, stop: CancellationToken) {
-        let mut grains = tokio::time::interval(GRAIN);
-        grains.set_missed_tick_behavior(MissedTickBehavior::Skip);
-        while stop.run_until_cancelled(grains.tick()).await.is_some() {
+        while stop.run_until_cancelled(self.wait()).await.is_some() {
             self.fire_until(self.uptime.now());
+        }
+    }
+
+    /// Waits for the first slot with a timer, and at most for half a turn, so that new timers still reach far enough.
+    async fn wait(&self) {
+        let awaited = {
+            let mut slots = self.slots.lock().unwrap_or_else(PoisonError::into_inner);
+            let last = slots.next + SLOTS as u64 / 2;
+            slots.awaited = (slots.next..last)
+                .find(|slot| !slots.timers[*slot as usize % SLOTS].is_empty())
+                .unwrap_or(last);
+            slots.awaited
+        };
+        let at = Duration::from_millis(awaited * GRAIN.as_millis() as u64);
+        tokio::select! {
+            () = sleep(at.saturating_sub(self.uptime.now())) => {}
+            () = self.earlier.notified() => {}
         }
     }
 

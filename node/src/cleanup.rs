@@ -3,7 +3,6 @@
 
 use std::time::Duration;
 
-use actors::Clock;
 use protocol::Millis;
 use store::{Store, StoreError, drivers::sqlite::update_copies};
 use tokio::{task::spawn_blocking, time::sleep};
@@ -13,17 +12,12 @@ use crate::context::NodeContext;
 const DAY: Millis = 24 * 60 * 60_000;
 /// Between two runs.
 const INTERVAL: Duration = Duration::from_secs(60 * 60);
-/// Between two looks at a clock that is not trusted.
-const POLL: Duration = Duration::from_secs(1);
 
 /// Runs every hour while the clock is trusted. With `retention.activity_days` 0, the activity log is kept.
 pub(crate) async fn run(node: NodeContext) {
     let NodeContext { config, store, clock, .. } = node;
     loop {
-        let Some(now) = clock.trusted_now() else {
-            sleep(POLL).await;
-            continue;
-        };
+        let now = clock.when_trusted().await;
         let folder = config.store.folder.clone();
         if let Ok(Err(error)) = spawn_blocking(move || update_copies::delete_expired(&folder, now)).await {
             tracing::warn!(%error, "can't delete expired copies of the database: trying again in an hour");

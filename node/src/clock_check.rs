@@ -30,7 +30,7 @@ use crate::{
 };
 
 /// Between two looks whether the clock has jumped.
-const POLL: Duration = Duration::from_secs(1);
+const POLL: Duration = Duration::from_secs(10);
 /// Between two reads of the note while the clock is trusted.
 const TRUSTED_INTERVAL: Duration = Duration::from_secs(60);
 /// The same while it is not: an operator may confirm the time at another server.

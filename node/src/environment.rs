@@ -10,6 +10,7 @@ use std::{
 
 use actors::{Clock, Now, SecureRandom};
 use protocol::Millis;
+use tokio::sync::Notify;
 
 /// The system's wall clock.
 #[expect(clippy::disallowed_methods, reason = "this is the clock that everybody else is given")]
@@ -36,6 +37,7 @@ pub(crate) struct SteadyClock {
     corrected_at: AtomicU64,
     /// The last reading that was found to be believable, unless a later one was not.
     trusted: Mutex<Option<Now>>,
+    checked: Notify,
 }
 
 impl SteadyClock {
@@ -51,12 +53,25 @@ impl SteadyClock {
             offset,
             corrected_at: AtomicU64::new(0),
             trusted: Mutex::default(),
+            checked: Notify::new(),
         }
     }
 
     /// Trusts the clock for as long as it does not jump ahead of this reading; with `None`, not at all.
     pub(crate) fn set_trusted(&self, reading: Option<Now>) {
         *self.trusted.lock().unwrap_or_else(PoisonError::into_inner) = reading;
+        self.checked.notify_waiters();
+    }
+
+    /// The time, as soon as the clock is trusted.
+    pub(crate) async fn when_trusted(&self) -> Millis {
+        loop {
+            let checked = self.checked.notified();
+            if let Some(now) = self.trusted_now() {
+                return now;
+            }
+            checked.await;
+        }
     }
 
     fn follow(&self, uptime: Millis, system: Millis) -> Millis {

@@ -13,9 +13,10 @@ use dashmap::DashMap;
 use futures_util::{StreamExt, stream};
 use protocol::{RoomId, Seq, UserId};
 use store::StoreError;
-use tokio::time::{interval, timeout};
+use tokio::time::timeout;
 
 use super::Users;
+use crate::ticks::Ticks;
 
 /// How often sessions are told: each author costs at most one read for each room in this time.
 const TELL_EVERY: Duration = Duration::from_secs(1);
@@ -23,11 +24,22 @@ const TELL_EVERY: Duration = Duration::from_secs(1);
 const CONCURRENT: usize = 32;
 
 /// The messages of each author in the rooms of this node, until their sessions were told.
-#[derive(Clone, Default)]
+#[derive(Clone)]
 pub(crate) struct AuthorMarks {
     untold: Arc<DashMap<(UserId, RoomId), Untold>>,
     /// Rounds that have taken marks out, and have not ended. One that is cancelled has lost them.
     open_rounds: Arc<AtomicUsize>,
+    ticks: Arc<Ticks>,
+}
+
+impl Default for AuthorMarks {
+    fn default() -> Self {
+        Self {
+            untold: Arc::default(),
+            open_rounds: Arc::default(),
+            ticks: Arc::new(Ticks::every(TELL_EVERY)),
+        }
+    }
 }
 
 /// Messages of one author in one room.
@@ -58,13 +70,13 @@ impl AuthorMarks {
         known.newest = known.newest.max(new.newest);
         known.derived_upto = known.derived_upto.max(new.derived_upto);
         known.is_due |= new.is_due;
+        self.ticks.request();
     }
 
     /// Tells sessions until the task is aborted.
     pub(crate) async fn run(self, users: Users) {
-        let mut ticks = interval(TELL_EVERY);
         loop {
-            ticks.tick().await;
+            self.ticks.next().await;
             self.tell_all(&users).await;
         }
     }

@@ -20,8 +20,8 @@ use crate::{
     session::{FrameClass, Session},
 };
 
-/// How often changes are sent.
-const NOTIFY_EVERY: std::time::Duration = std::time::Duration::from_millis(250);
+/// How long a change waits for others, with which it is sent.
+const NOTIFY_AFTER: std::time::Duration = std::time::Duration::from_millis(250);
 
 /// The handle to the actor. Cheap to clone.
 #[derive(Clone)]
@@ -77,6 +77,8 @@ pub(crate) struct PresenceState {
     sessions: HashMap<SessionId, Watcher>,
     changed: HashMap<UserId, Millis>,
     changed_profiles: HashSet<UserId>,
+    /// Whether the timer for sending these changes runs.
+    is_notifying: bool,
     /// When somebody left a room or blocked somebody last.
     left_at: Option<Instant>,
 }
@@ -246,10 +248,9 @@ impl Actor for PresenceActor {
 
     async fn pre_start(
         &self,
-        myself: ActorRef<PresenceMessage>,
+        _: ActorRef<PresenceMessage>,
         (): (),
     ) -> Result<PresenceState, ActorProcessingErr> {
-        myself.send_interval(NOTIFY_EVERY, || PresenceMessage::Notify);
         Ok(PresenceState::default())
     }
 
@@ -294,6 +295,7 @@ impl Actor for PresenceActor {
             PresenceMessage::ProfileChanged(user) => _ = state.changed_profiles.insert(user),
             PresenceMessage::Status { user, reply } => _ = reply.send(state.status(user)),
             PresenceMessage::Notify => {
+                state.is_notifying = false;
                 for (session, users) in state.take_changes() {
                     self.push(&session, users, FrameClass::Ephemeral);
                 }
@@ -302,6 +304,10 @@ impl Actor for PresenceActor {
                     self.push_frame(&session, &changed, FrameClass::Ephemeral);
                 }
             }
+        }
+        if !(state.is_notifying || state.changed.is_empty() && state.changed_profiles.is_empty()) {
+            state.is_notifying = true;
+            myself.send_after(NOTIFY_AFTER, || PresenceMessage::Notify);
         }
         Ok(())
     }

@@ -8,10 +8,12 @@ use protocol::{
     Entry, Kind, RoomId, Seq, UserId, server::ThreadHead, threads::ThreadReply, unread::keeps_read_mark,
 };
 use store::{StoreError, rules::reading::thread_readers::followers_who_may_read};
-use tokio::time::interval;
 
 use super::Users;
-use crate::remote::wire::{PeerMessage, RawId};
+use crate::{
+    remote::wire::{PeerMessage, RawId},
+    ticks::Ticks,
+};
 
 /// How often followers are told: once for all replies of this time.
 const TELL_EVERY: Duration = Duration::from_millis(500);
@@ -23,12 +25,21 @@ const MAX_NAMED: usize = 1_000;
 const MAX_ATTEMPTS: u32 = 600;
 
 /// What has changed in the threads of this node's rooms, until their followers were told. Cheap to clone.
-#[derive(Clone, Default)]
+#[derive(Clone)]
 pub(crate) struct ThreadChanges {
     /// The newest reply of each thread, by room and root.
     replies: Arc<DashMap<(RoomId, Seq), NewReply>>,
     /// Deleted entries, which may be replies. Emptied with each tick.
     deleted: Arc<DashSet<(RoomId, Seq)>>,
+    reply_ticks: Arc<Ticks>,
+    deletion_ticks: Arc<Ticks>,
+}
+
+impl Default for ThreadChanges {
+    fn default() -> Self {
+        let [reply_ticks, deletion_ticks] = [TELL_EVERY; 2].map(Ticks::every).map(Arc::new);
+        Self { replies: Arc::default(), deleted: Arc::default(), reply_ticks, deletion_ticks }
+    }
 }
 
 #[derive(Clone, Copy)]
@@ -54,12 +65,14 @@ impl ThreadChanges {
         }
         if let (Kind::Deletion, Some(target)) = (&entry.kind, entry.target) {
             self.deleted.insert((room, target));
+            self.deletion_ticks.request();
         }
     }
 
     /// Notes a stored reply in the thread of `root`.
     pub(crate) fn replied(&self, room: RoomId, root: Seq, seq: Seq, reader: Option<UserId>) {
         self.replies.insert((room, root), NewReply { seq, reader, attempts: 0 });
+        self.reply_ticks.request();
     }
 
     /// Tells followers until the task is aborted.
@@ -68,9 +81,8 @@ impl ThreadChanges {
     }
 
     async fn tell_of_replies(&self, users: &Users) {
-        let mut ticks = interval(TELL_EVERY);
         loop {
-            ticks.tick().await;
+            self.reply_ticks.next().await;
             let threads: Vec<_> = self.replies.iter().map(|thread| *thread.key()).collect();
             let threads = threads.into_iter().filter_map(|thread| self.replies.remove(&thread));
             let tell = async |(thread, reply): (_, NewReply)| {
@@ -80,6 +92,7 @@ impl ThreadChanges {
                 });
                 if !is_told && reply.attempts < MAX_ATTEMPTS {
                     self.replies.entry(thread).or_insert(NewReply { attempts: reply.attempts + 1, ..reply });
+                    self.reply_ticks.request();
                 }
             };
             stream::iter(threads).for_each_concurrent(CONCURRENT, tell).await;
@@ -87,9 +100,8 @@ impl ThreadChanges {
     }
 
     async fn tell_of_deletions(&self, users: &Users) {
-        let mut ticks = interval(TELL_EVERY);
         loop {
-            ticks.tick().await;
+            self.deletion_ticks.next().await;
             let mut deleted = Vec::new();
             self.deleted.retain(|entry| {
                 deleted.push(*entry);

@@ -59,12 +59,15 @@ use crate::{
     remote::{RemoteNodes, losses::Loss},
     room_counts::HeadUpdate,
     session::{OwnChange, Session, StartGuard},
+    ticks::{PeriodicTask, Ticks},
 };
 
 /// Stands for all members of a room that was deleted. No user has this id.
 pub(crate) const EVERYBODY: UserId = UserId::from_u128(0);
 /// How often heads are sent.
 const NOTIFY_EVERY: Duration = Duration::from_secs(1);
+/// A lone server stops ticking after so many ticks without an event. Previews and the cleanup of authors count rounds up to this number.
+const QUIET_TICKS: u32 = 10;
 /// Parts of [`ChangedHeads`] with a lock of their own: rooms write to one, the actor reads all.
 const HEADS_SHARDS: usize = 16;
 
@@ -77,6 +80,7 @@ type ChangedHeads = Arc<DashMap<RoomId, HeadUpdate>>;
 pub(crate) struct UnreadHandle {
     actor: ActorRef<UnreadMessage>,
     changed_heads: ChangedHeads,
+    ticks: Arc<Ticks>,
     sources: Arc<Sources>,
     pub(crate) followers: Arc<Followers>,
 }
@@ -136,15 +140,17 @@ impl UnreadHandle {
         let (authorship, clock) = (Authorship::default(), Arc::clone(&environment.clock));
         let sources = Arc::new(Sources { owners, rooms: OnceLock::new(), authorship, clock });
         let followers = Arc::new(Followers::default());
+        let ticks = Arc::new(Ticks::every(NOTIFY_EVERY));
         let actor = UnreadActor {
             environment,
             remote,
             changed_heads: changed_heads.clone(),
+            ticks: ticks.clone(),
             sources: sources.clone(),
             followers: followers.clone(),
         };
         let (actor, _) = UnreadActor::spawn_linked(None, actor, (), parent).await?;
-        Ok(Self { actor, changed_heads, sources, followers })
+        Ok(Self { actor, changed_heads, ticks, sources, followers })
     }
 
     /// Sets how rooms are asked. They start after this actor, which they tell of new entries.
@@ -180,6 +186,7 @@ impl UnreadHandle {
     /// A room of this node has new entries.
     pub(crate) fn head_changed(&self, room: RoomId, update: HeadUpdate) {
         self.changed_heads.entry(room).or_insert_with(|| update.predecessor()).merge(update);
+        self.ticks.request();
     }
 
     pub(crate) fn mark_read(&self, marks: Vec<ReadMark>) {
@@ -220,6 +227,7 @@ struct UnreadActor {
     environment: Environment,
     remote: Arc<RemoteNodes>,
     changed_heads: ChangedHeads,
+    ticks: Arc<Ticks>,
     sources: Arc<Sources>,
     followers: Arc<Followers>,
 }
@@ -227,9 +235,16 @@ struct UnreadActor {
 /// What has changed in this node's rooms since the other nodes were told.
 type Unannounced = HashMap<RoomId, HeadUpdate>;
 
+/// Sends [`UnreadMessage::Notify`] on request.
+struct Ticker {
+    /// Ticks since the last event.
+    quiet_ticks: u32,
+    _task: PeriodicTask,
+}
+
 impl Actor for UnreadActor {
     type Msg = UnreadMessage;
-    type State = (UnreadState, Passes, Unannounced);
+    type State = (UnreadState, Passes, Unannounced, Ticker);
     type Arguments = ();
 
     async fn pre_start(
@@ -237,21 +252,31 @@ impl Actor for UnreadActor {
         myself: ActorRef<UnreadMessage>,
         (): (),
     ) -> Result<Self::State, ActorProcessingErr> {
-        myself.send_interval(NOTIFY_EVERY, || UnreadMessage::Notify);
-        Ok((UnreadState::new(Arc::clone(&self.remote)), Passes::default(), Unannounced::new()))
+        let ticks = Arc::clone(&self.ticks);
+        ticks.request();
+        let task = tokio::spawn(async move {
+            loop {
+                ticks.next().await;
+                let _ = myself.cast(UnreadMessage::Notify); // fails only while the node stops
+            }
+        });
+        let ticker = Ticker { quiet_ticks: 0, _task: PeriodicTask(task) };
+        Ok((UnreadState::new(Arc::clone(&self.remote)), Passes::default(), Unannounced::new(), ticker))
     }
 
     async fn handle(
         &self,
         myself: ActorRef<UnreadMessage>,
         message: UnreadMessage,
-        (state, passes, unannounced): &mut Self::State,
+        (state, passes, unannounced, ticker): &mut Self::State,
     ) -> Result<(), ActorProcessingErr> {
+        let mut is_quiet = matches!(message, UnreadMessage::Notify);
         self.changed_heads.retain(|room, update| {
             if self.remote.peers().is_some() {
                 unannounced.entry(*room).or_insert_with(|| update.predecessor()).merge(update.clone());
             }
             state.update(*room, std::mem::take(update), None);
+            is_quiet = false;
             false
         });
         let (out, now) = (&mut Vec::new(), Instant::now());
@@ -303,6 +328,10 @@ impl Actor for UnreadActor {
         state.begin_queries(out);
         out.drain(..).for_each(|output| self.act(&myself, passes, output, &starting));
         self.write(&myself, state, passes.due(now));
+        ticker.quiet_ticks = if is_quiet { ticker.quiet_ticks.saturating_add(1) } else { 0 };
+        if ticker.quiet_ticks < QUIET_TICKS || state.needs_rounds() {
+            self.ticks.request();
+        }
         Ok(())
     }
 }

@@ -49,7 +49,7 @@ const ROOMS: usize = 500;
 const DELAY: Duration = Duration::from_secs(1);
 /// Between two comparisons of all rooms with the index.
 const COMPARE_INTERVAL: Duration = Duration::from_secs(60 * 60);
-/// Between two looks whether the index was lost, while nothing is written.
+/// Between two looks whether an index on another machine was lost, while nothing is written.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// After an error.
 const RETRY_DELAY: Duration = Duration::from_secs(5);
@@ -415,6 +415,9 @@ async fn until_lost(index: &dyn MessageIndex, known: u64) {
     let mut losses = index.losses();
     while *losses.borrow_and_update() == known {
         let check = async {
+            if index.is_on_this_machine() {
+                return std::future::pending().await;
+            }
             tokio::time::sleep(CHECK_INTERVAL).await;
             index.check().await
         };

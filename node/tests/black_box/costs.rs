@@ -1,6 +1,6 @@
 //! How many reads and commits of SQLite the actions of a web client or a backend take.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use client::rest::HttpMethod;
 use futures_util::future::join_all;
@@ -151,5 +151,38 @@ async fn the_actions_of_a_busy_user_take_few_reads_also_at_ten_times_the_size() 
             println!("{action:?} at size {factor}: {lowest} reads");
             assert!(lowest <= most, "{action:?} at size {factor}: {lowest}");
         }
+    }
+}
+
+/// How often the server's threads have gone to sleep.
+fn sleeps(server: &Server) -> u64 {
+    let of_thread = |thread: std::fs::DirEntry| {
+        let status = std::fs::read_to_string(thread.path().join("status")).ok()?;
+        status
+            .lines()
+            .find_map(|line| line.strip_prefix("voluntary_ctxt_switches:")?.trim().parse::<u64>().ok())
+    };
+    std::fs::read_dir(format!("/proc/{}/task", server.process_id()))
+        .unwrap()
+        .flatten()
+        .filter_map(of_thread)
+        .sum()
+}
+
+#[tokio::test]
+async fn an_idle_server_wakes_at_most_three_times_a_second() {
+    const WINDOW: Duration = Duration::from_secs(10);
+    let (server, random) = (Server::start(&[]), &mut Random(1));
+    let alice = server.user("alice").await;
+    let room = alice.create_room("Kitchen").await.unwrap();
+    let mut tab = Browser::connect(&alice, random.writer()).await;
+    tab.say(room).await;
+    // The first windows have the work that follows the message, and in some of them threads end.
+    let mut counts = Vec::new();
+    while counts.last().is_none_or(|count| *count > 3 * WINDOW.as_secs()) {
+        assert!(counts.len() < 6, "{counts:?}");
+        let before = sleeps(&server);
+        tokio::time::sleep(WINDOW).await;
+        counts.push(sleeps(&server).checked_sub(before).unwrap_or(u64::MAX));
     }
 }

@@ -187,6 +187,12 @@ impl UnreadState {
         self.begin_repairs(out);
     }
 
+    /// Whether something waits for a later round, or may have to be repaired in one.
+    pub(super) fn needs_rounds(&self) -> bool {
+        let has_news = [&self.news, &self.grown, &self.held].iter().any(|rooms| !rooms.is_empty());
+        !self.is_alone || has_news || !self.owed.is_empty() || self.totals.are_due() || self.repairs.are_due()
+    }
+
     /// A member's count, or what has to be asked for first.
     fn count(&self, user: UserId, membership: Membership) -> Result<Head, Missing> {
         let Membership { room, mark } = membership;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use actors::{PeerId, Rooms};
 use store::{StoreError, rules::programs::integrations::RecordId, traits::kinds::SLOTS};
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, sleep_until};
 
 use super::{JobQueue, job::RECURRING};
 
@@ -53,6 +53,10 @@ impl JobQueue {
                 (scanned, known_settings) = (view, settings);
                 if is_due {
                     next_scan = Instant::now() + IDLE_INTERVAL;
+                }
+                if rooms.is_alone() && self.waiting_conversions().is_empty() {
+                    sleep_until(next_scan).await;
+                    continue;
                 }
             }
             sleep(TICK).await;

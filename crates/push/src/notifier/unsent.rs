@@ -1,7 +1,7 @@
 //! A server that stops stores its unfinished notifications. Another server of the cluster continues them, or else the next one that
 //! starts.
 
-use std::{sync::Arc, time::Duration};
+use std::{future::pending, sync::Arc, time::Duration};
 
 use actors::{PeerId, committed::CommittedRange};
 use futures_util::{StreamExt, stream};
@@ -101,6 +101,9 @@ impl Notifier {
                 for document in stored.unwrap_or_default() {
                     self.resume(document).await;
                 }
+            }
+            if self.rooms.is_alone() {
+                return pending().await;
             }
             sleep(TICK).await;
         }

@@ -106,6 +106,10 @@ impl Repairs {
         self.enqueue(Subject::User(user));
     }
 
+    pub(super) fn are_due(&self) -> bool {
+        !(self.jobs.is_empty() && self.behind.is_empty() && self.delayed.is_empty())
+    }
+
     pub(super) fn note_behind(&mut self, room: RoomId, head: Seq) {
         self.behind.entry(room).or_insert_with(|| (head, Instant::now()));
     }

@@ -45,6 +45,11 @@ impl UserTotals {
         }
     }
 
+    pub(super) fn are_due(&self) -> bool {
+        !self.changed_rooms.is_empty()
+            || self.users.values().any(|summed| summed.progress != Progress::Current)
+    }
+
     pub(super) fn forget(&mut self, user: UserId) {
         self.users.remove(&user);
     }
