@@ -1,8 +1,10 @@
 /** What an open inbox learns without a reload. The test takes the server's part. */
-import { inThread, withMentions, type Entry, type ListedRoom, type PageOfLog } from "@rookery/sdk";
+import { inThread, withMentions, type Entry, type InboxItem, type ListedRoom, type PageOfLog } from "@rookery/sdk";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { InboxFeed } from "../src/inbox/feed.svelte.js";
 import { chat } from "../src/lib/chat.svelte.js";
+import { LISTED } from "../src/lib/state/client.js";
+import { replaceItems } from "./view.js";
 
 vi.hoisted(() => {
   vi.useFakeTimers();
@@ -53,4 +55,38 @@ test("a reaction that is taken back leaves the inbox, and a mention that the vie
   feed.include((["mention", "reaction"] as const).map((kind, at) => ({ kind, room: "yard", entry: plain(at + 1), unread: true })));
   feed.include([]);
   expect(feed.items.map(({ kind }) => kind)).toEqual(["mention"]);
+});
+
+/** An open inbox whose view has the newest of these mentions. */
+async function openWithMentions(count: number) {
+  const all = Array.from({ length: count }, (_, at): InboxItem => ({
+    kind: "mention",
+    room: "yard",
+    entry: { ...plain(count - at), body },
+    unread: true,
+  }));
+  const [first, older] = [all.slice(0, LISTED.inbox), all.slice(LISTED.inbox)];
+  replaceItems(rookery, "inbox/", Object.fromEntries(first.map((item) => [`inbox/yard/${item.entry.seq}`, item])));
+  vi.spyOn(rookery.rest, "inbox").mockImplementation(async (cursor) => (cursor ? { items: older } : { items: first, next: "older" }));
+  const feed = new InboxFeed(rookery);
+  feed.include(first);
+  await feed.load();
+  return feed;
+}
+
+test("the items after those of a full view are loaded on request", async () => {
+  vi.spyOn(rookery.rest, "searchMessages").mockResolvedValue({ items: [], complete: true });
+  const feed = await openWithMentions(LISTED.inbox + 10);
+  expect([feed.items.length, feed.hasMore]).toEqual([LISTED.inbox, true]);
+  await feed.loadMore();
+  expect([feed.items.length, feed.hasMore]).toEqual([LISTED.inbox + 10, false]);
+});
+
+test("a request for more skips the pages of the search that add nothing", async () => {
+  const search = vi.spyOn(rookery.rest, "searchMessages").mockResolvedValue({ items: [], complete: true });
+  for (const next of ["2", "3", "4"]) search.mockResolvedValueOnce({ items: [], complete: true, next });
+  const feed = await openWithMentions(1);
+  expect(feed.hasMore).toBe(true);
+  await feed.loadMore();
+  expect(feed.hasMore).toBe(false);
 });

@@ -28,6 +28,8 @@ export class InboxFeed {
   lacksRoomMentions = $state(false);
   #next = $state<Cursor>(null);
   #nextHits = $state<Cursor>();
+  /** Whether the last `load` has succeeded. `#next` can't tell that, because the view's first page has no cursor. */
+  #hasFirstPage = false;
   /** From the last call of `include`. */
   #included: FeedItem[] = [];
   /** Loads run one at a time, because they share the cursors. */
@@ -60,16 +62,25 @@ export class InboxFeed {
       const hasView = this.rookery.view.isCurrent;
       this.#next = hasView && this.rookery.view.under("inbox/").size < LISTED.inbox ? null : undefined;
       this.#nextHits = undefined;
+      this.#hasFirstPage = false;
       const page = await this.#nextPage(!hasView);
       const unread = await this.#unreadRoomMentions([...this.#included, ...page]);
       this.items = this.items.filter((item) => !outdated.has(item));
       this.#put(this.#included);
       add([...unread, ...page]);
+      this.#hasFirstPage = true;
     });
   }
 
+  /** Adds the next page, or repeats a `load` that has failed. */
   loadMore(): Promise<void> {
-    return this.#next === undefined ? this.load() : this.#run(async (add) => add(await this.#nextPage()));
+    if (!this.#hasFirstPage) return this.load();
+    return this.#run(async (add) => {
+      let page = await this.#nextPage();
+      // The search also finds the mentions by name, which are listed already.
+      for (let pages = 1; pages < MOST_EMPTY_PAGES && !page.length && this.#nextHits; pages++) page = await this.#nextPage();
+      add(page);
+    });
   }
 
   /** Adds the items of the view. Messages stay listed when they leave it, but a reaction has been taken back then. */
