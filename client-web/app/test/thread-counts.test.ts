@@ -95,6 +95,15 @@ test("a thread that a full snapshot of the unread ones lacks is not taken for re
   expect(threads.find("yard", 1)).toBeUndefined();
 });
 
+test("a thread that is marked as unread counts only while it has a reply after that mark", () => {
+  snapshot(thread(0, 1, 5));
+  threads.markUnread("yard", 1, 3);
+  expect(threads.followed).toMatchObject([{ unread: 1 }]);
+  tellItems(rookery, { "threads/yard/1": { ...thread(0, 1, 3), read_seq: 5 } });
+  expect(threads.followed).toMatchObject([{ unread: 0 }]);
+  threads.takeMark("yard", 1);
+});
+
 test("a preference tells other devices whether the user follows any thread", async () => {
   await vi.advanceTimersByTimeAsync(0);
   expect(preferences.values).toEqual({ "follows-threads": true });

@@ -162,6 +162,26 @@ test("a page that has not opened the inbox counts kept mentions and those in thr
   await counts(0);
 });
 
+test("a thread that was made new again stops counting when its reply is deleted, also while the view lacks the thread", async () => {
+  const { page } = ada;
+  const { id: loft } = await cyd.rest.createRoom({ name: "Loft", visibility: "public" });
+  await otherDevice.rest.join(loft);
+  const root = await post(otherDevice, loft, { text: "Who has the ladder?" });
+  await otherDevice.rest.changeThread(loft, root, { read: await post(cyd, loft, { text: "Not me" }, root) });
+  const target = await post(cyd, loft, { text: "Ask next door" }, root);
+  await go("#/inbox");
+  await row("Ask next door").getByRole("button", { name: "Mark as read" }).click();
+  await until(async () => !(await otherDevice.rest.findFollowedThreads({ room: loft, root })).items[0]!.unread, "the read mark");
+  await row("Ask next door").getByRole("button", { name: "Make new again" }).click();
+  await go(`#/room/${direct}`);
+  await page.getByRole("region", { name: "Inbox" }).getByRole("button", { name: "Close" }).click();
+  await page.reload();
+  await ada.ready();
+  await counts(1);
+  await cyd.rest.post(loft, { kind: "deletion", target, body: {} });
+  await counts(0);
+});
+
 test("a user who is blocked on their card is hidden everywhere, and is not told", async () => {
   const { page } = ada;
   const eve = await connectUser(server, "eve");

@@ -35,7 +35,8 @@ export class Threads {
   /** The latest reply first. Until the view has arrived, those of the last visit, or null. */
   readonly followed: readonly FollowedThread[] | null = $derived(
     this.#known?.map((thread) => {
-      const isMarked = markName(thread.room, thread.root.seq) in preferences.values;
+      // The replies after the mark may have been deleted, or their authors blocked.
+      const isMarked = thread.last.seq > (this.markOf(thread.room, thread.root.seq) ?? Infinity);
       return isMarked && !thread.unread ? { ...thread, unread: 1 } : thread;
     }) ?? null,
   );
@@ -90,7 +91,7 @@ export class Threads {
     if (this.hasMore && !this.find(room, root)) this.#add(() => this.rookery.rest.findFollowedThreads({ room, root })).catch(() => {});
   }
 
-  /** Loads the threads that the user has marked as unread, for as long as the calling component exists. */
+  /** Loads the threads that the user has marked as unread, and keeps them current, for as long as the calling component exists. */
   needMarked(): void {
     const names = $derived(
       this.hasMore
@@ -101,6 +102,21 @@ export class Threads {
     );
     $effect(() => {
       for (const [, room, root] of names.matchAll(/\.(\w+)\.(\d+)/g)) untrack(() => this.need(room!, Number(root)));
+    });
+    // The view lacks such a thread if it is read on the server, so it does not report that the last reply is gone.
+    const outdated = $derived(
+      this.#older
+        .filter(({ room, root, last }) => {
+          if (last.seq <= (this.markOf(room, root.seq) ?? Infinity)) return false;
+          const reply = messages.now(room, last);
+          return !reply || reply.masked;
+        })
+        .map((thread) => `${keyOf(thread)}/${thread.last.seq}`)
+        .join(),
+    );
+    $effect(() => {
+      for (const [, room, root] of outdated.matchAll(/(\w+)\/(\d+)\/\d+/g))
+        untrack(() => this.#reload(room!, Number(root)).catch(() => {}));
     });
   }
 
@@ -157,6 +173,11 @@ export class Threads {
   /** A thread, if it is loaded, the user follows it, and it has replies. */
   find(room: Id, root: Seq): FollowedThread | undefined {
     return this.#known?.find((thread) => thread.room === room && thread.root.seq === root);
+  }
+
+  async #reload(room: Id, root: Seq): Promise<void> {
+    const { items } = await this.#add(() => this.rookery.rest.findFollowedThreads({ room, root }));
+    if (!items.length) this.#older = this.#older.filter((thread) => keyOf(thread) !== `${room}/${root}`);
   }
 
   #noteFollowing(): void {
