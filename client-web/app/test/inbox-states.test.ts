@@ -98,6 +98,31 @@ test.each(["before", "after"])("a tick counts once if the new count arrives %s i
   }
 });
 
+const reaction = (seq: number): Entry => ({ ...plain(seq), kind: "reaction", target: 1, body: { emoji: "👍" } });
+const reactionRow = (seq: number, isNew: boolean): Item => ({
+  key: `reaction ${seq}`,
+  kind: "reaction",
+  room: yard,
+  entry: reaction(seq),
+  isNew,
+});
+
+test("a reaction that is ticked off, opened or made new again changes its state on the server, and no count", async () => {
+  const marking = new Marking();
+  marking.finish(reactionRow(15, true), []);
+  marking.open(reactionRow(16, true), []);
+  expect(marking.canRenew(reactionRow(4, false))).toBe(true);
+  marking.renew(reactionRow(4, false));
+  expect(chat.unreadOf(yard)).toBe(2);
+  await settle();
+  expect(requests()).toEqual([{ done: [15] }, { done: [16] }, { unread: [4] }]);
+});
+
+test("a reaction that the view keeps new is no unread message", async () => {
+  await announce({ kind: "reaction", room: "yard", entry: reaction(4), unread: true });
+  expect(chat.unreadOf({ ...yard, unread: 3 })).toBe(2);
+});
+
 test("closing an unread conversation ticks its messages off if a read mark would cause a receipt, and that can be undone", async () => {
   vi.spyOn(settings, "mark").mockImplementation(() => {});
   const direct: ListedRoom = { ...yard, visibility: "direct", head: 514, read_seq: 510, mentions: 0, last: plain(514) };

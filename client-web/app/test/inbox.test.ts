@@ -36,7 +36,6 @@ const shown = (filter: Filter, sources: Partial<Sources>): string[] =>
     threads: [],
     drafts: [],
     opened: new Set(),
-    reactionsSeen: 0,
     overrides: new Overrides(),
     reminders: [],
     countFor: ({ mentions }) => mentions,
@@ -67,9 +66,9 @@ test("a room stands for the mentions that the server does not list", () => {
   expect(shown("all", { rooms, listed }).sort()).toEqual(["invitation cellar*", "mention shed 11*", "mention yard 12*", "room shed*"]);
 });
 
-test("reactions are new until they were seen, and rooms that the user has left have no items", () => {
+test("reactions are new until the read mark has passed them, and rooms that the user has left have no items", () => {
   const listed = [14, 12].map((seq): FeedItem => ({ kind: "reaction", room: "yard", entry: entry(seq, { kind: "reaction", target: 2 }) }));
-  expect(shown("all", { listed: [...listed, mention(entry(13), "left")], reactionsSeen: 12 })).toEqual([
+  expect(shown("all", { listed: [...listed, mention(entry(13), "left")], rooms: [room("yard", { read_seq: 12 })] })).toEqual([
     "reaction yard 14*",
     "reaction yard 12",
   ]);
@@ -87,7 +86,7 @@ test("an item's own state counts instead of the read mark, and the newest of the
 
 test("a reaction that is ticked off leaves the others new", () => {
   const listed = [14, 12].map((seq): FeedItem => ({ kind: "reaction", room: "yard", entry: entry(seq, { kind: "reaction", target: 2 }) }));
-  expect(shown("all", { listed, opened: new Set(["reaction yard 14"]) })).toEqual(["reaction yard 12*", "reaction yard 14"]);
+  expect(shown("all", { listed, overrides: states([listed[0]!.entry, false]) })).toEqual(["reaction yard 12*", "reaction yard 14"]);
 });
 
 test("when the mention that ends a thread is ticked off, the thread appears only if other replies are unread", () => {

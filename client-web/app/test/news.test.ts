@@ -170,7 +170,6 @@ async function places(room: string) {
     threads: chat.threads.followed!,
     drafts: [],
     opened: new Set(),
-    reactionsSeen: 0,
     overrides: chat.overrides ?? new Overrides(),
     reminders: [],
     countFor: (one) => chat.highlightsOf(one),

@@ -269,6 +269,23 @@ describe("an item has a state of its own", () => {
     await counts(1);
   });
 
+  test("a reaction is new until it is ticked off, on all devices and after a reload", async () => {
+    const { seq: target } = await otherDevice.rest.post(yard, { kind: "message", body: { text: "The fence is painted" } });
+    const { seq } = await linus.rest.post(yard, { kind: "reaction", target, body: { emoji: "🎉" } });
+    const isUnread = async () =>
+      (await otherDevice.rest.inbox()).items.find(({ room, entry }) => room === yard && entry.seq === seq)?.unread;
+    await ada.page.evaluate(() => (location.hash = "#/inbox"));
+    await row("🎉").getByRole("button", { name: "Mark as read" }).click();
+    await until(async () => (await isUnread()) === false, "the tick");
+    await row("🎉").getByRole("button", { name: "Make new again" }).click();
+    await until(isUnread, "the undo");
+    await ada.page.reload();
+    await isNew("🎉");
+    await otherDevice.rest.changeInbox(yard, { done: [seq] });
+    await row("🎉").getByRole("button", { name: "Make new again" }).waitFor();
+    await inbox().getByRole("button", { name: "Close" }).click();
+  });
+
   test("a due reminder is one item, which shows its message", async () => {
     const { scheduled } = otherDevice.rest;
     const id = "a1".repeat(16);

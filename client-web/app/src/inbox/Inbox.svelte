@@ -8,7 +8,6 @@
   import { loadForUser, needRooms } from "../lib/rooms/older.svelte.js";
   import { shortcutKey } from "../lib/input/keys.js";
   import { t } from "../lib/settings/language.svelte.js";
-  import { preferences } from "../lib/settings/preferences.svelte.js";
   import { reason } from "../lib/errors/reasons.js";
   import { roomHref, threadHref } from "../lib/navigation/route.svelte.js";
   import { kept } from "../lib/state/kept.svelte.js";
@@ -30,8 +29,6 @@
   /** `only`: the view has just this filter, which must not change. */
   let { title, only }: { title: string; only?: "thread" } = $props();
 
-  /** The preference with the time of the newest reaction that the user has seen. */
-  const REACTIONS_SEEN = "inbox.reactions-seen";
   const ICONS: Record<Filter, IconName> = {
     all: "inbox",
     mention: "mention",
@@ -52,8 +49,6 @@
   let filter = $state<Filter>(untrack(() => only) ?? "all");
   /** Nothing is shown before all parts are loaded, which changes the order. */
   let isLoaded = $state(false);
-  /** The reactions that were new stay marked until the inbox closes. */
-  const reactionsSeen = Number(preferences.values[REACTIONS_SEEN]) || 0;
   /** Whether the view of the present connection has the lists. */
   let hasLists = $state(false);
   const showsFeed = $derived(["all", "mention", "reply", "reaction"].includes(filter));
@@ -71,7 +66,6 @@
     drafts: threadDrafts.all,
     overrides: inboxStates.overrides,
     reminders,
-    reactionsSeen,
     opened: marking.opened,
     countFor: (room) => chat.highlightsOf(room),
   });
@@ -114,11 +108,6 @@
 
   onMount(() => showLists(!only, () => (hasLists = true)));
   onMount(() => (only ? undefined : feed.follow()));
-
-  $effect(() => {
-    const newest = Math.max(0, ...items.map(({ kind, entry }) => (kind === "reaction" ? entry!.at : 0)));
-    if (newest > (Number(preferences.values[REACTIONS_SEEN]) || 0)) preferences.change({ [REACTIONS_SEEN]: newest });
-  });
 
   function choose(chosen: Filter) {
     order.reset();

@@ -47,8 +47,6 @@ export interface Sources {
   drafts: readonly { room: Id; root: Seq }[];
   /** The keys of the items that the user has opened or ticked off. They stay listed when they are read or answered. */
   opened: ReadonlySet<string>;
-  /** Reactions up to this time were seen. */
-  reactionsSeen: Millis;
   /** How many of a room's unread messages are for the user. */
   countFor(room: ListedRoom): number;
 }
@@ -111,12 +109,11 @@ function isListed({ room, seq, entry, count = 0 }: Item, listed: readonly Item[]
   return isCovered(entry!.seq, count, replies);
 }
 
-function ofListed({ kind, entry, target }: FeedItem, room: ListedRoom, { threads, reactionsSeen, opened, overrides }: Sources): Item {
+function ofListed({ kind, entry, target }: FeedItem, room: ListedRoom, { threads, overrides }: Sources): Item {
   // A new mention turns out to be a reply when its target is loaded.
   const item = { key: `${kind === "reply" ? "mention" : kind} ${room.id} ${entry.seq}`, kind, room, entry, target };
-  if (kind === "reaction") return { ...item, seq: entry.target, isNew: entry.at > reactionsSeen && !opened.has(item.key) };
   const thread = threads.find((one) => one.room === room.id && one.root.seq === threadOf(entry));
-  return { ...item, seq: entry.seq, isNew: isNewItem(entry, room, thread, overrides) };
+  return { ...item, seq: kind === "reaction" ? entry.target : entry.seq, isNew: isNewItem(entry, room, thread, overrides) };
 }
 
 function ofReminder(reminder: Reminder, room: ListedRoom, { overrides }: Sources): Item {

@@ -14,10 +14,10 @@ import { words } from "../texts/list.js";
 import type { Item } from "./items.js";
 import type { Reminder } from "./reminders.js";
 
-/** The state that a row with a single message would have. */
+/** The state that a row with a single message or reaction would have. */
 function stateFor({ kind, room, entry, reminder }: Item, unread: boolean): ItemState[] {
   if (reminder) return [{ ...reminder.notice, unread, root: null, isInRoom: true, isMention: false }];
-  return kind === "mention" || kind === "reply" ? [stateOf(room.id, entry!, chat.me?.id ?? "", unread)] : [];
+  return kind === "mention" || kind === "reply" || kind === "reaction" ? [stateOf(room.id, entry!, chat.me?.id ?? "", unread)] : [];
 }
 
 /** A reminder that is only a note has no message to open. */
@@ -35,14 +35,14 @@ export class Marking {
   readonly #marks = new Map<string, Seq>();
 
   /**
-   * Any other message is done when it comes on the screen, but a reminder opens another message than its notice. If it is only a note, it
-   * opens the room of the notices, whose read mark then passes the other reminders in `rows`.
+   * A message is done when it comes on the screen, but a reaction or a reminder opens another entry than its own. A reminder that is only
+   * a note opens the room of the notices, whose read mark then passes the other reminders in `rows`.
    */
   open(item: Item, rows: readonly Item[]): void {
-    const { key, room, reminder, isNew } = item;
+    const { key, kind, room, reminder, isNew } = item;
     this.#remember(item);
-    if (!reminder) return;
-    const others = opensNotice(reminder) ? rows.filter((row) => row.reminder && row.isNew && row.key !== key) : [];
+    if (!reminder && kind !== "reaction") return;
+    const others = reminder && opensNotice(reminder) ? rows.filter((row) => row.reminder && row.isNew && row.key !== key) : [];
     inboxStates.set(room.id, [...others.flatMap((row) => stateFor(row, true)), ...(isNew ? stateFor(item, false) : [])]);
   }
 
@@ -61,8 +61,8 @@ export class Marking {
   canRenew({ key, kind, isNew, entry }: Item): boolean {
     if (isNew) return false;
     if (kind === "thread") return this.#marks.has(key) || entry!.from !== chat.me?.id;
-    if (kind === "room" || kind === "reaction") return this.opened.has(key) && this.#marks.has(key);
-    return kind === "mention" || kind === "reply" || kind === "reminder";
+    if (kind === "room") return this.opened.has(key) && this.#marks.has(key);
+    return kind === "mention" || kind === "reply" || kind === "reaction" || kind === "reminder";
   }
 
   renew(item: Item): void {
@@ -70,7 +70,6 @@ export class Marking {
     const mark = this.#marks.get(key);
     const deleted = this.finishedReminders.find(({ id, notice }) => id && item.reminder && keyOf(notice) === keyOf(item.reminder.notice));
     if (deleted) void this.#remindAgain(item, deleted);
-    else if (kind === "reaction") this.opened.delete(key);
     else if (kind === "thread") chat.threads.markUnread(room.id, seq!, mark ?? entry!.seq - 1);
     else if (kind === "room") {
       chat.markUnread(room.id, mark!);

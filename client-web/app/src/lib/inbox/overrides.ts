@@ -28,6 +28,8 @@ export interface ItemState {
   /** The room shows it, so it is compared with the room's read mark. */
   isInRoom: boolean;
   isMention: boolean;
+  /** A reaction is compared with the room's read mark, but is in no count and in no range. */
+  isReaction?: true;
 }
 
 export type Range = NonNullable<InboxChange["keep"]>;
@@ -56,13 +58,14 @@ export interface Change {
   states?: ItemState[];
 }
 
-type Place = Pick<ItemState, "root" | "isInRoom">;
+type Place = Pick<ItemState, "root" | "isInRoom" | "isReaction">;
 
 export const keyOf = ({ room, seq }: { room: Id; seq: Seq }): string => `${room} ${seq}`;
 
 export const placeOf = (entry: Pick<Entry, "kind" | "target" | "body">): Place => ({
   root: threadOf(entry),
   isInRoom: !isOnlyInThread(entry),
+  ...(entry.kind === "reaction" && { isReaction: true }),
 });
 
 export const stateOf = (room: Id, entry: Entry, me: Id, unread: boolean): ItemState => ({
@@ -74,8 +77,8 @@ export const stateOf = (room: Id, entry: Entry, me: Id, unread: boolean): ItemSt
 });
 
 /** A reply that the room shows, too, belongs to the room's ranges, and not to those of its thread. */
-export const covers = ({ after, upto, thread }: Range, { seq, root, isInRoom }: Place & { seq: Seq }): boolean =>
-  seq > after && seq <= upto && (thread === undefined ? isInRoom : !isInRoom && root === thread);
+export const covers = ({ after, upto, thread }: Range, { seq, root, isInRoom, isReaction }: Place & { seq: Seq }): boolean =>
+  !isReaction && seq > after && seq <= upto && (thread === undefined ? isInRoom : !isInRoom && root === thread);
 
 /** Whether a message is an inbox item of the user. Undefined for a reply whose target is not among `loaded`. */
 export function isItem(entry: Entry, me: Id, loaded: readonly Entry[] = []): boolean | undefined {
@@ -182,17 +185,18 @@ export class Overrides {
     const span = this.#spans.get(id);
     const most = span && span.after <= read_seq ? head - span.upto : Infinity;
     const count = (before: number, fits: (state: ItemState) => boolean): number => {
-      const kept = (all: readonly ItemState[]): number => keptIn(all, read_seq).filter(fits).length;
-      const done = this.#moreDone(id, states, (state) => state.isInRoom && state.seq > read_seq && fits(state));
+      // The view's count includes the reactions that are kept new.
+      const included = keptIn(states, read_seq).filter(fits).length;
+      const done = this.#moreDone(id, states, (state) => state.isInRoom && !state.isReaction && state.seq > read_seq && fits(state));
       // A count may lack the kept items: that of an old room, and any while a read mark waits.
-      return Math.max(0, Math.min(most, before - kept(states) - done)) + kept(this.in(id));
+      return Math.max(0, Math.min(most, before - included - done)) + this.kept(id, read_seq).filter(fits).length;
     };
     return { unread: count(counted.unread, () => true), mentions: count(counted.mentions ?? 0, ({ isMention }) => isMention) };
   }
 
-  /** The new items that a room shows, up to a position. */
+  /** The new messages that a room shows, up to a position. */
   kept(room: Id, upto: Seq): ItemState[] {
-    return keptIn(this.in(room), upto);
+    return keptIn(this.in(room), upto).filter(({ isReaction }) => !isReaction);
   }
 
   /** A thread with the `unread` that it will have when the server has all changes. */

@@ -2,7 +2,7 @@
 import { isOnlyInThread, type Entry, type FollowedThread, type ListedRoom, type Seq } from "@rookery/sdk";
 import type { Overrides } from "./overrides.js";
 
-/** Whether a mention or a reply is new. `thread` is missing if the user does not follow it: then it has nothing new. */
+/** Whether a mention, a reply or a reaction is new. `thread` is missing if the user does not follow it: then it has nothing new. */
 export function isNewItem(
   entry: Entry,
   room: Pick<ListedRoom, "id" | "read_seq">,
