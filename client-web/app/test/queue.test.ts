@@ -1,6 +1,7 @@
 /** What the user does without a connection reaches the server after a reload. The test takes the part of the server and of the SDK's list. */
 import { inThread, Refusal, type Entry, type FollowedThread, type ListedRoom, type OwnProfile, type ScheduledItem } from "@rookery/sdk";
 import { beforeEach, expect, test, vi } from "vitest";
+import type { Item } from "../src/inbox/items.js";
 import type { Copy } from "../src/lib/storage/cache.js";
 import { tellItems } from "./view.js";
 
@@ -65,6 +66,7 @@ async function openPage() {
   const { later } = await import("../src/later/later.svelte.js");
   const { notifications } = await import("../src/lib/notifications/notifications.svelte.js");
   const { preferences } = await import("../src/lib/settings/preferences.svelte.js");
+  const { Marking } = await import("../src/inbox/marking.svelte.js");
   const { rookery } = chat;
   account.enter("ada", true);
   session.me = COPY.me;
@@ -82,6 +84,7 @@ async function openPage() {
     };
   Object.assign(rookery.rest, {
     changeThread: answer("thread"),
+    changeInbox: answer("inbox", { items: [] }),
     setRoomNotifications: answer("mute"),
     changePreferences: answer("preferences", { values: {} }),
   });
@@ -102,6 +105,7 @@ async function openPage() {
     notifications,
     preferences,
     account,
+    marking: new Marking(),
     requests,
     server,
     connect,
@@ -145,6 +149,50 @@ test("of several choices for one thread, only the last is sent", async () => {
   expect(chat.threads.followed).toEqual([]);
   await connect();
   expect(requests).toEqual([["thread", "bob", 1, { following: false }]]);
+});
+
+const row = (seq: number): Item => ({ key: `mention ${seq}`, kind: "mention", room: ROOM, entry: said(seq), isNew: true });
+
+test("a tick and its undo are dropped if neither was sent, also over a reload and in the other order", async () => {
+  const first = await openPage();
+  first.marking.finish(row(19), []);
+  first.marking.finish(row(20), []);
+  first.marking.renew(row(17));
+  const { marking, connect, requests } = await openPage();
+  marking.renew(row(19));
+  marking.finish(row(17), []);
+  await connect();
+  expect(requests).toEqual([["inbox", "bob", { done: [20] }]]);
+});
+
+test("the undo of a tick is sent if the server may have the tick", async () => {
+  const { marking, connect, requests, server } = await openPage();
+  server.fails = () => true;
+  marking.finish(row(19), []);
+  await connect();
+  marking.renew(row(19));
+  server.fails = () => false;
+  await vi.advanceTimersByTimeAsync(30_000);
+  expect(requests.map(([, , change]) => change)).toEqual([{ done: [19] }, { unread: [19] }]);
+});
+
+test("the undo of a tick is sent if the read mark has passed the item meanwhile", async () => {
+  const { chat, marking, connect, requests } = await openPage();
+  marking.finish(row(19), []);
+  chat.markRead("bob", 20);
+  marking.renew(row(19));
+  await connect();
+  expect(requests.at(-1)).toEqual(["inbox", "bob", { unread: [19] }]);
+});
+
+test("a tick on a thread and its undo are dropped if neither was sent", async () => {
+  const { chat, marking, connect, requests } = await openPage();
+  const item: Item = { key: "thread", kind: "thread", room: ROOM, seq: 1, entry: last, isNew: true };
+  marking.finish(item, []);
+  expect(chat.threads.followed).toMatchObject([{ unread: 0 }]);
+  marking.renew(item);
+  await connect();
+  expect([chat.threads.followed, requests]).toMatchObject([[{ unread: 1 }], []]);
 });
 
 test("a change that fails is repeated, and holds up no other kind", async () => {

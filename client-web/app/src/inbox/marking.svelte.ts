@@ -70,7 +70,7 @@ export class Marking {
     const mark = this.#marks.get(key);
     const deleted = this.finishedReminders.find(({ id, notice }) => id && item.reminder && keyOf(notice) === keyOf(item.reminder.notice));
     if (deleted) void this.#remindAgain(item, deleted);
-    else if (kind === "thread") chat.threads.markUnread(room.id, seq!, mark ?? entry!.seq - 1);
+    else if (kind === "thread") chat.threads.undoRead(room.id, seq!, mark ?? entry!.seq - 1);
     else if (kind === "room") {
       chat.markUnread(room.id, mark!);
       inboxStates.keep(room.id, { after: mark!, upto: room.head }, NOTHING_SHOWN);

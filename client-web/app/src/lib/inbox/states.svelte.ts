@@ -97,6 +97,7 @@ class InboxStates {
       if (state.unread) this.#done.delete(keyOf(state));
       else if (isExplicit) this.#done.set(keyOf(state), state);
     }
+    if (isExplicit && states.length === 1 && this.#withdrawOpposite(states[0]!)) return;
     for (let at = 0; at < states.length; at += AT_ONCE)
       this.#change({ room, states: states.slice(at, at + AT_ONCE), ...(isExplicit && { isExplicit }) });
   }
@@ -180,6 +181,22 @@ class InboxStates {
         states.filter((state) => state.unread && !this.#done.has(keyOf(state))),
       );
     };
+  }
+
+  /**
+   * Undoes a tick, or its opposite, by taking it out of the queue. If both were sent, they would overwrite what another device has done
+   * meanwhile. Returns false if that is too late, or would not give the item the wanted state.
+   */
+  #withdrawOpposite({ room, seq, root, isInRoom, unread }: ItemState): boolean {
+    const isOpposite = ({ isExplicit, states = [], ...change }: Queued): boolean =>
+      !!isExplicit && change.room === room && states.length === 1 && states[0]!.seq === seq && states[0]!.unread !== unread;
+    return this.#lane.withdraw(isOpposite, (rest) => {
+      const others = rest.filter((change) => change.room === room);
+      // Only the server knows what a range does to the item.
+      if (others.some(({ span, keep, doneUpto }) => span || keep || doneUpto !== undefined)) return false;
+      const mark = (isInRoom ? chat.room(room) : chat.threads.find(room, root!))?.read_seq ?? Infinity;
+      return (new Overrides(read(COPY), others).get(room, seq)?.unread ?? seq > mark) === unread;
+    });
   }
 
   #change(change: Queued): void {

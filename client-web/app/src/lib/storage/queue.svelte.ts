@@ -20,6 +20,8 @@ interface Stored<T> {
   /** Orders the changes of a lane. */
   at: number;
   change: T;
+  /** No request with it has begun. After a failed request, the server may have the change. */
+  isUntried?: true;
 }
 
 /** The requests of a lane. They run one at a time. */
@@ -77,13 +79,28 @@ export class Lane<T> {
   /** Adds changes. Each replaces the waiting change with the same key. */
   add(changes: readonly T[], keyOf: (change: T) => string = randomId): void {
     let at = Math.max(Date.now(), this.#read().at(-1)?.at ?? 0);
-    for (const change of changes) account.set(this.#prefix + keyOf(change), { id: randomId(), at: ++at, change } satisfies Stored<T>);
+    for (const change of changes)
+      account.set(this.#prefix + keyOf(change), { id: randomId(), at: ++at, change, isUntried: true } satisfies Stored<T>);
     this.#show();
     void this.flush();
   }
 
   remove(isSettled: (change: T) => boolean): void {
     if (untrack(() => this.changes).some(isSettled)) this.#remove(({ change }) => isSettled(change));
+  }
+
+  /**
+   * Takes back the newest change that fits, unless the server may have it or `isHarmless` objects. That function receives the other
+   * changes. Returns whether the change was taken back.
+   */
+  withdraw(fits: (change: T) => boolean, isHarmless: (others: T[]) => boolean = () => true): boolean {
+    const all = this.#read();
+    const changes = all.map(({ change }) => change);
+    const at = changes.findLastIndex(fits);
+    const found = all[at];
+    if (!found?.isUntried || !isHarmless(changes.filter((_, other) => other !== at))) return false;
+    this.#remove(({ id }) => id === found.id);
+    return true;
   }
 
   /** Settles when the server has all changes, or can't get them now. */
@@ -114,6 +131,7 @@ export class Lane<T> {
     const [first, ...others] = sent.map(({ change }) => change);
     // Another tab has sent them.
     if (first === undefined) return this.#show();
+    for (const { name, isUntried, ...stored } of sent) if (isUntried) account.set(name, stored);
     try {
       await requests.send([first, ...others]);
     } catch (error) {

@@ -146,6 +146,13 @@ export class Threads {
     if (!this.find(room, root)) this.follow(room, root, true);
   }
 
+  /** Undoes `markRead`, for a thread that was read up to `before`. A mark that still waits is dropped, so that it can't affect other devices. */
+  undoRead(room: Id, root: Seq, before: Seq): void {
+    const known = this.toKeep?.find((thread) => thread.room === room && thread.root.seq === root);
+    const isMark = (change: ThreadChange): boolean => change.room === room && change.root === root && !!change.read;
+    if (!(known?.unread && known.read_seq === before && this.#lane.withdraw(isMark))) this.markUnread(room, root, before);
+  }
+
   /** The mark of `markUnread`. */
   markOf(room: Id, root: Seq): Seq | undefined {
     const after = preferences.values[markName(room, root)];
