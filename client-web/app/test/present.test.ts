@@ -202,6 +202,12 @@ describe.each(Object.entries(VIEWS))("%s", (_, open) => {
   });
 });
 
+test("the row of a thread says that the author of its first message is blocked", async () => {
+  const show = await VIEWS["threads"]!();
+  rookery.people.blocked.set([author.id]);
+  expect(show()).toMatch(/class="target[^>]*>message from a blocked person</);
+});
+
 describe("a message", () => {
   const text = async () => (messages.get(room.id, 1), await settle(), messages.get(room.id, 1)?.body?.["text"]);
 

@@ -27,9 +27,18 @@ test("the room's replies continue a thread only when all earlier ones are loaded
     lines.update(showThread(pages, live));
     expect(lines.messages().map(({ seq }) => seq)).toEqual(seqs);
     expect(lines.message(2)!.reactions).toHaveLength(1);
-    expect(measureThread(1, pages, showThread(pages, live))).toEqual({ size: 3, last: 9 });
+    expect(measureThread(1, pages, showThread(pages, live), new Set())).toEqual({ size: 3, last: 9 });
   }
   expect(showThread(past([], 7), timeline([reply(9)]))).toMatchObject({ entries: [root], hasNewer: true });
+});
+
+test("the replies of blocked users don't count, and neither does a reply that has just been deleted", () => {
+  const fromCy = (seq: number): Entry => ({ ...reply(seq), from: "cy" });
+  const size = (pages: ReturnType<typeof past>, ...live: Entry[]) =>
+    measureThread(1, pages, showThread(pages, timeline(live)), new Set(["cy"])).size;
+  expect(size(past([fromCy(2), reply(5)], 7), fromCy(8)), "all replies are loaded").toBe(1);
+  expect(size(past([reply(2)], 2), fromCy(8), reply(9)), "the server has counted two").toBe(3);
+  expect(size(past([reply(2), reply(5)], 7), entry(8, { kind: "deletion", target: 2 }))).toBe(1);
 });
 
 test("an old copy in the room does not bring back a deleted reply", () => {

@@ -7,6 +7,7 @@
   import { watchOnScreen } from "../lib/people/watch.svelte.js";
   import { isOnlyNote } from "../lib/rooms/conversations.js";
   import { shortMoment, t } from "../lib/settings/language.svelte.js";
+  import { isBlocked } from "../lib/state/people.svelte.js";
   import { threadDrafts } from "../drafts/threads.svelte.js";
   import Count from "../list/Count.svelte";
   import Avatar from "../parts/Avatar.svelte";
@@ -30,8 +31,11 @@
   /** Only their profile shows an erasure. */
   const rootAuthor = $derived(kind === "thread" ? target?.from : undefined);
   const remindsIn = $derived(reminder && chat.room(reminder.room));
-  const textOf = (message: Entry): string =>
-    message.masked === "erased" ? t.messageErased : message.masked ? t.messageDeleted : gistOf(message);
+
+  function textOf(message: Entry): string {
+    if (isBlocked(message.from)) return words.authorBlocked;
+    return message.masked === "erased" ? t.messageErased : message.masked ? t.messageDeleted : gistOf(message);
+  }
 
   const [did, text] = $derived.by((): [string, string] => {
     const where = from && !room.peer ? words.inRoom(isolated(chat.title(room))) : "";

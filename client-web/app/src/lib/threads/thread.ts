@@ -1,5 +1,5 @@
 /** What a thread shows: its pages, and what the room has received since. Functions without side effects. */
-import { lastSeq, threadOf, type Entry, type Seq, type Timeline } from "@rookery/sdk";
+import { lastSeq, threadOf, type Entry, type Id, type Seq, type Timeline } from "@rookery/sdk";
 import { belongsTo, NOTHING_SHOWN, type Past, type Shown } from "../timeline/past.js";
 
 const repliesAfter = (after: Seq, root: Seq, entries: readonly Entry[]): Entry[] =>
@@ -31,9 +31,19 @@ export function threadInRoom(root: Seq, room: Shown): Shown {
   return { ...NOTHING_SHOWN, entries, changes: room.changes, counts: room.counts, later: room.entries };
 }
 
-/** The number of replies that are not deleted, and the position of the last one. */
-export function measureThread(root: Seq, past: Past | null, { entries, later }: Shown): { size: number; last: Seq } {
+/**
+ * The number of replies that are neither deleted nor from blocked users, and the position of the last reply. The server's number is
+ * used only while replies are missing, because it may be older than a block.
+ */
+export function measureThread(root: Seq, past: Past | null, shown: Shown, blocked: ReadonlySet<Id>): { size: number; last: Seq } {
+  const { entries, changes, later, hasOlder, hasNewer, blank } = shown;
   const { replies = 0, last_seq = root } = past?.root?.thread ?? {};
-  const uncounted = new Set(repliesAfter(last_seq, root, [...entries, ...later]).map(({ seq }) => seq));
-  return { size: replies + uncounted.size, last: Math.max(last_seq, ...uncounted) };
+  const deleted = new Set([...changes, ...later].flatMap(({ kind, target }) => (kind === "deletion" ? target : [])));
+  const count = (all: readonly Entry[]): number =>
+    new Set(all.flatMap(({ seq, from, masked }) => (seq === root || masked || deleted.has(seq) || blocked.has(from) ? [] : seq))).size;
+  const uncounted = repliesAfter(last_seq, root, [...entries, ...later]);
+  return {
+    size: blank || hasOlder || hasNewer ? replies + count(uncounted) : count(entries),
+    last: Math.max(last_seq, ...uncounted.map(({ seq }) => seq)),
+  };
 }

@@ -2,7 +2,7 @@
 import { threadOf, type Id, type Seq, type Timeline } from "@rookery/sdk";
 import { chat } from "../chat.svelte.js";
 import { kept } from "../state/kept.svelte.js";
-import { isBlocked } from "../state/people.svelte.js";
+import { blockedUsers, isBlocked } from "../state/people.svelte.js";
 import { firstSince } from "../timeline/dates.js";
 import { withKnownReplies } from "../timeline/offline.js";
 import type { Shown } from "../timeline/past.js";
@@ -42,7 +42,7 @@ export class ThreadSource implements Source {
     return thread && unread.length >= thread.unread ? { ...shown, end: thread.last.seq } : shown;
   });
   readonly #replies = $derived.by(() => this.shown.entries.filter(({ seq }) => seq !== this.root));
-  readonly #measured = $derived.by(() => measureThread(this.root, this.pages.past, this.shown));
+  readonly #measured = $derived.by(() => measureThread(this.root, this.pages.past, this.shown, blockedUsers()));
 
   constructor(
     private readonly room: Id,
@@ -65,7 +65,7 @@ export class ThreadSource implements Source {
     this.pages.failed = failed;
   }
 
-  /** The number of replies that are not deleted. */
+  /** The number of replies that are neither deleted nor from blocked users. */
   get size(): number {
     return this.#measured.size;
   }
@@ -138,7 +138,7 @@ export class ThreadSource implements Source {
     const { base, end, hasOlder, hasNewer } = this.shown;
     const loaded = this.#countAfter(seq);
     if (seq >= this.head || (!hasNewer && seq >= base)) return loaded;
-    if (!hasOlder && seq <= end) return loaded + this.size - this.#replies.filter(({ masked }) => !masked).length;
+    if (!hasOlder && seq <= end) return loaded + this.size - this.#replies.filter(({ masked, from }) => !masked && !isBlocked(from)).length;
     const listed = chat.threads.find(this.room, this.root)?.unread ?? 0;
     return Math.max(1, loaded, listed - (this.#countAfter(this.readSeq) - loaded));
   }
