@@ -1,6 +1,6 @@
 /** The mentions, replies and reactions of the inbox: those of the view, older pages, and the mentions of everybody, which the view lacks. */
 import { isMentioned, isOnlyInThread, type Entry, type Id, type InboxState, type ListedRoom, type Rookery, type Seq } from "@rookery/sdk";
-import type { FeedItem } from "../lib/inbox/feeditem.js";
+import { feedItemsOf, keyOf, merged, type FeedItem } from "../lib/inbox/feeditem.js";
 import { LISTED } from "../lib/state/client.js";
 import { messages } from "../lib/state/messages.js";
 import { isBlocked, isErased } from "../lib/state/people.svelte.js";
@@ -16,8 +16,6 @@ const NEWEST_ENTRIES = 100;
 
 /** Undefined before the first page, and null after the last. */
 type Cursor = string | null | undefined;
-
-const keyOf = ({ room, entry }: FeedItem): string => `${room} ${entry.seq}`;
 
 /** See the top of this file. */
 export class InboxFeed {
@@ -86,7 +84,7 @@ export class InboxFeed {
   /** Adds the items of the view. Messages stay listed when they leave it, but a reaction has been taken back then. */
   include(items: readonly InboxState[]): void {
     this.items = this.items.filter((item) => item.kind !== "reaction" || !this.#included.includes(item));
-    this.#included = items.flatMap(({ kind, ...item }) => (kind === "message" ? [] : { ...item, kind }));
+    this.#included = feedItemsOf(items);
     this.#put(this.#included);
     for (const item of this.#included) if (item.kind === "reaction" && item.entry.sealed) this.#decrypt(item).catch(() => {});
   }
@@ -189,7 +187,6 @@ export class InboxFeed {
   }
 
   #put(items: readonly FeedItem[]): void {
-    const all = [...this.items, ...items];
-    this.items = [...new Map(all.map((item) => [keyOf(item), item])).values()].sort((a, b) => b.entry.at - a.entry.at);
+    this.items = merged(this.items, items);
   }
 }

@@ -1,5 +1,7 @@
 /** Writes and restores the copy with which the next visit begins. See `storage/cache.ts`. */
 import type { Id, OwnProfile } from "@rookery/sdk";
+import { feedItemsOf, merged } from "../inbox/feeditem.js";
+import { listedInbox } from "../inbox/listed.svelte.js";
 import { settings } from "../settings/settings.svelte.js";
 import { writeCopy, type Copy } from "../storage/cache.js";
 import { listsToStore, MOST_KEPT, viewToStore, type Lists } from "../storage/lists.js";
@@ -65,8 +67,10 @@ function listsNow(): Lists {
       if (entry === undefined) messages.get(room, seq);
       return entry === undefined ? [] : { room, seq, entry };
     });
+  // The view also receives items while the inbox is closed.
+  const inbox = merged(kept.inbox, feedItemsOf(listedInbox.items ?? []));
   return listsToStore(
-    { inbox: kept.inbox, threads: unread.threads.toKeep, scheduled: kept.scheduled, quoted },
+    { inbox, threads: unread.threads.toKeep, scheduled: kept.scheduled, quoted },
     { room: (id) => roomList.room(id), present: (room, entry) => messages.lastKnown(room, entry) },
   );
 }
