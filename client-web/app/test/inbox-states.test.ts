@@ -120,7 +120,7 @@ test("a reaction that is ticked off, opened or made new again changes its state 
 
 test("a reaction that the view keeps new is no unread message", async () => {
   await announce({ kind: "reaction", room: "yard", entry: reaction(4), unread: true });
-  expect(chat.unreadOf({ ...yard, unread: 3 })).toBe(2);
+  expect(chat.unreadOf(yard)).toBe(2);
 });
 
 test("closing an unread conversation ticks its messages off if a read mark would cause a receipt, and that can be undone", async () => {

@@ -116,7 +116,7 @@ export function requestOf({ doneUpto, keep, states = [] }: Change): InboxChange 
 }
 
 const keptIn = (states: readonly ItemState[], upto: Seq): ItemState[] =>
-  states.filter(({ unread, isInRoom, seq }) => unread && isInRoom && seq <= upto);
+  states.filter(({ unread, isInRoom, isReaction, seq }) => unread && isInRoom && !isReaction && seq <= upto);
 
 /** The states that the server has reported, with the changes that it has not confirmed. */
 export class Overrides {
@@ -185,7 +185,6 @@ export class Overrides {
     const span = this.#spans.get(id);
     const most = span && span.after <= read_seq ? head - span.upto : Infinity;
     const count = (before: number, fits: (state: ItemState) => boolean): number => {
-      // The view's count includes the reactions that are kept new.
       const included = keptIn(states, read_seq).filter(fits).length;
       const done = this.#moreDone(id, states, (state) => state.isInRoom && !state.isReaction && state.seq > read_seq && fits(state));
       // A count may lack the kept items: that of an old room, and any while a read mark waits.
@@ -196,7 +195,7 @@ export class Overrides {
 
   /** The new messages that a room shows, up to a position. */
   kept(room: Id, upto: Seq): ItemState[] {
-    return keptIn(this.in(room), upto).filter(({ isReaction }) => !isReaction);
+    return keptIn(this.in(room), upto);
   }
 
   /** A thread with the `unread` that it will have when the server has all changes. */
