@@ -20,7 +20,7 @@ use crate::{
     traits::{
         log::{
             Append, AppendPermit, Appended, BUCKET_ROWS, BucketEnd, BucketHeader, CasOutcome, LogCounts,
-            RECENT_ROWS, RetentionState, Row, WriterMark, bucket_of, check_erasure,
+            RECENT_ROWS, RetentionState, Row, WriterMark, bucket_of, check_erasure, readable_end_near,
         },
         members::DerivedUpdates,
     },
@@ -242,9 +242,9 @@ impl RoomLog for ScyllaStore {
         Ok(self.core.head(room).await?.bucket)
     }
 
-    async fn log_bounds(&self, room: RoomId) -> Result<(u64, RetentionState), StoreError> {
+    async fn log_bounds(&self, room: RoomId) -> Result<Option<(BucketEnd, RetentionState)>, StoreError> {
         let head = self.core.head(room).await?;
-        Ok((head.bucket, head.kept))
+        Ok(readable_end_near(self, room, head.bucket).await?.map(|end| (end, head.kept)))
     }
 
     async fn bucket_header(&self, room: RoomId, bucket: u64) -> Result<Option<BucketHeader>, StoreError> {

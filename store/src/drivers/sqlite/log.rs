@@ -24,8 +24,8 @@ use crate::{
     rules::read_marks::unread::{DeletionSearch, erased},
     traits::{
         log::{
-            Append, Appended, BucketHeader, CasOutcome, LogCounts, ReadTask, RetentionState, Row, WriterMark,
-            check_erasure,
+            Append, Appended, BucketEnd, BucketHeader, CasOutcome, LogCounts, ReadTask, RetentionState, Row,
+            WriterMark, check_erasure,
         },
         members::DerivedUpdates,
     },
@@ -57,8 +57,17 @@ impl RoomLog for SqliteStore {
         self.read(move |db| last_bucket(db, room)).await
     }
 
-    async fn log_bounds(&self, room: RoomId) -> Result<(u64, RetentionState), StoreError> {
-        self.read(move |db| Ok((last_bucket(db, room)?, retention::retention_state(db, room)?))).await
+    async fn log_bounds(&self, room: RoomId) -> Result<Option<(BucketEnd, RetentionState)>, StoreError> {
+        let last_append = self.write_buffer.last_append(room);
+        let bounds = move |db: &Connection| {
+            let bucket = last_bucket(db, room)?;
+            let Some(header) = bucket_header(db, room, bucket)? else { return Ok(None) };
+            Ok(Some((
+                with_last_append(header, bucket, last_append).end(),
+                retention::retention_state(db, room)?,
+            )))
+        };
+        self.read(move |db| in_snapshot(db, || bounds(db))).await
     }
 
     async fn bucket_header(&self, room: RoomId, bucket: u64) -> Result<Option<BucketHeader>, StoreError> {

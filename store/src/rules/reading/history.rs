@@ -12,7 +12,7 @@ use crate::{
         readable::{Readable, restricted},
         reader::{ReadAs, ReadError, to_entry},
     },
-    traits::log::{DURABLE_INCARNATION, Row, readable_end_near},
+    traits::log::{DURABLE_INCARNATION, Row},
 };
 
 /// A history page for `user`, as sent over WebSocket and REST. `limit` is restricted to `1 ..= PAGE_ENTRIES`. Without
@@ -28,8 +28,7 @@ pub async fn page(
     from: Option<HistoryFrom>,
     limit: usize,
 ) -> Result<Page, ReadError> {
-    let (hint, kept) = store.log_bounds(room).await?;
-    let end = readable_end_near(store, room, hint).await?.ok_or(ReadError::NotFound)?;
+    let (end, kept) = store.log_bounds(room).await?.ok_or(ReadError::NotFound)?;
     let readable = Readable::at(store, user, read_as, room, end).await?;
     let range = ReadableRange { room, lowest: readable.first().max(kept.first()), head: readable.head() };
     let rows = range.rows(store, from, limit.clamp(1, PAGE_ENTRIES)).await?;

@@ -17,7 +17,7 @@ use crate::{
         reader::{ReadAs, ReadError, lowest_readable, to_entry},
     },
     traits::{
-        log::{BucketEnd, BucketHeader, RetentionState, Row, readable_end_near},
+        log::{BucketEnd, BucketHeader, RetentionState, Row},
         log_index::{self, EditRecord},
     },
 };
@@ -49,8 +49,7 @@ impl<'a> Readable<'a> {
         read_as: ReadAs,
         room: RoomId,
     ) -> Result<Self, ReadError> {
-        let (hint, kept) = store.log_bounds(room).await?;
-        let end = readable_end_near(store, room, hint).await?.ok_or(ReadError::NotFound)?;
+        let (end, kept) = store.log_bounds(room).await?.ok_or(ReadError::NotFound)?;
         Ok(Self { kept: Some(kept), ..Self::at(store, user, read_as, room, end).await? })
     }
 
@@ -76,9 +75,9 @@ impl<'a> Readable<'a> {
     /// # Errors
     /// When the store fails.
     pub async fn unrestricted(store: &'a dyn Store, room: RoomId) -> Result<Option<Self>, StoreError> {
-        let (hint, kept) = store.log_bounds(room).await?;
-        let whole = |end| Self { store, user: None, room, first: 1, kept: Some(kept), end: LogEnd::of(end) };
-        Ok(readable_end_near(store, room, hint).await?.map(whole))
+        let whole =
+            |(end, kept)| Self { store, user: None, room, first: 1, kept: Some(kept), end: LogEnd::of(end) };
+        Ok(store.log_bounds(room).await?.map(whole))
     }
 
     /// The log as it was after this entry. Later deletions and erasures may apply, too.

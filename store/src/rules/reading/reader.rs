@@ -23,7 +23,7 @@ use crate::{
         },
     },
     traits::{
-        log::{Row, newest_bucket, readable_end_near},
+        log::{Row, newest_bucket},
         members::{DerivedUpdates, MemberRecord, MemberState, RoomRecord},
     },
 };
@@ -301,8 +301,7 @@ async fn access_of(
 /// # Errors
 /// When there is no such room, or the store fails.
 pub async fn is_member(store: &dyn Store, user: UserId, room: RoomId) -> Result<bool, ReadError> {
-    let end =
-        readable_end_near(store, room, store.bucket_hint(room).await?).await?.ok_or(ReadError::NotFound)?;
+    let (end, _) = store.log_bounds(room).await?.ok_or(ReadError::NotFound)?;
     let access = access_of(store, user, room, end.member_seq).await?;
     Ok(access.member.is_joined() && !access.record.deleted)
 }

@@ -54,9 +54,11 @@ pub trait RoomLog: Send + Sync {
     /// A bucket near the newest one; may be too low or too high. 0 for an unknown room.
     async fn bucket_hint(&self, room: RoomId) -> Result<u64, StoreError>;
 
-    /// [`Self::bucket_hint`] and [`Self::retention_state`], which a store may read together.
-    async fn log_bounds(&self, room: RoomId) -> Result<(u64, RetentionState), StoreError> {
-        Ok((self.bucket_hint(room).await?, self.retention_state(room).await?))
+    /// The [readable end](Self::readable_end) of a log and its [`Self::retention_state`], which a store may read together. `None` if the
+    /// room has no log.
+    async fn log_bounds(&self, room: RoomId) -> Result<Option<(BucketEnd, RetentionState)>, StoreError> {
+        let kept = self.retention_state(room).await?;
+        Ok(readable_end_near(self, room, self.bucket_hint(room).await?).await?.map(|end| (end, kept)))
     }
 
     /// The header of a bucket, read linearizably with conditional writes.
@@ -252,7 +254,7 @@ pub async fn newest_bucket(
 
 /// The [readable end](RoomLog::readable_end) of a log. `hint` is that of [`RoomLog::bucket_hint`].
 pub(crate) async fn readable_end_near(
-    log: &dyn RoomLog,
+    log: &(impl RoomLog + ?Sized),
     room: RoomId,
     hint: u64,
 ) -> Result<Option<BucketEnd>, StoreError> {
