@@ -4,6 +4,7 @@
 //! * [`threads`], and the list of [`followed_threads`]; `inbox`;
 //! * `keyed`: messages that the server completes; [`shared`]: what the views of a room's readers all need.
 
+mod blocked_replies;
 pub mod followed_threads;
 mod inbox;
 mod keyed;

@@ -29,6 +29,7 @@ struct Held {
     /// Whether only its state makes it an item.
     is_plain_message: bool,
     is_mention: bool,
+    is_reaction: bool,
     is_after_mark: bool,
     /// Whether it is new, if no read mark changes that.
     state: Option<bool>,
@@ -49,9 +50,9 @@ impl InboxItems {
         self.0.len()
     }
 
-    /// The new items that the counts of a room, or of all rooms, lack because they are before the read mark, and the mentions among them.
+    /// The new messages that the counts of a room, or of all rooms, lack because they are before the read mark, and the mentions among them.
     pub(super) fn kept(&self, room: Option<RoomId>) -> (u64, u64) {
-        let all = self.0.iter().filter(|item| room.is_none_or(|room| room == item.room));
+        let all = self.0.iter().filter(|item| !item.is_reaction && room.is_none_or(|room| room == item.room));
         let kept = all.filter(|item| item.state == Some(true) && !item.is_after_mark && !item.is_in_thread);
         kept.fold((0, 0), |(all, mentions), item| (all + 1, mentions + u64::from(item.is_mention)))
     }
@@ -152,6 +153,7 @@ impl View {
             is_plain_message: item.reason == Reason::Message,
             is_in_thread: thread_of(entry).is_some_and(|reply| !reply.also_in_room),
             is_mention: mentions_of(entry).is_some_and(|all| all.room || all.users.contains(&self.user)),
+            is_reaction: item.reason == Reason::Reaction,
             is_after_mark: item.is_after_mark,
             state: item.has_state.then_some(item.is_unread),
         };

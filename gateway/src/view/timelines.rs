@@ -178,7 +178,15 @@ impl View {
         let (Timelines { lists, streaming }, mut refused) = (&mut self.timelines, Vec::new());
         for list in lists.iter_mut().filter(|list| is_meant(list) && streaming.contains(&list.room)) {
             match load(&self.sources.rooms, self.user, list, batch).await {
-                Ok(()) => batch.complete(),
+                Ok(mut items) => {
+                    self.sources
+                        .operations
+                        .messages
+                        .omit_replies_of(&self.blocked, (list.room, list.upto), &mut items)
+                        .await?;
+                    items.into_iter().for_each(|item| list.put(item, self.user, batch));
+                    batch.complete();
+                }
                 Err(error) if error.code.is_transient() => return Err(error.into()),
                 Err(error) => {
                     list.clear(batch);
@@ -225,7 +233,9 @@ impl View {
         }
         for (place, seq) in outdated {
             let list = &self.timelines.lists[place];
-            let item = self.sources.operations.messages.shared_item(room, seq, news.upto).await?;
+            let messages = &self.sources.operations.messages;
+            let mut item = messages.shared_item(room, seq, news.upto).await?;
+            messages.omit_replies_of(&self.blocked, (room, news.upto), item.as_mut_slice()).await?;
             match item.filter(|item| !item.thread_only || list.thread.is_some() || list.quoted.contains(&seq))
             {
                 Some(item) => list.put(item, self.user, batch),
@@ -236,13 +246,13 @@ impl View {
     }
 }
 
-/// Replaces a list's items by its newest pages, with as many messages as it has or wants.
+/// Clears a list, and returns the items of its newest pages, with as many messages as it has or wants.
 async fn load(
     rooms: &actors::Rooms,
     user: UserId,
     list: &mut Timeline,
     batch: &mut Batch,
-) -> Result<(), actors::session::Refusal> {
+) -> Result<Vec<TimelineItem>, actors::session::Refusal> {
     let (wanted, mut from, mut items) = (list.wanted.max(list.messages.len()), None, Vec::new());
     list.clear(batch);
     loop {
@@ -261,9 +271,8 @@ async fn load(
             break;
         }
     }
-    items.into_iter().for_each(|item| list.put(item, user, batch));
     batch.put(list.open_key(), json!({ "has_older": from.is_some() }));
-    Ok(())
+    Ok(items)
 }
 
 fn refusal(id: RequestId, room: RoomId, code: ErrorCode, message: String) -> server::Error {

@@ -196,6 +196,15 @@ pub(crate) async fn blocked_users_and_ticks_count_nowhere(Team { ada, bob, eve, 
     counts_are(&mut viewer, both, 5, 5).await;
     call(&ada_elsewhere, states, json!({ "done": [kind, both] })).await;
     counts_are(&mut viewer, both, 3, 3).await;
+
+    let (root, reply) = (&format!("messages/{room}/{kind}"), json!({ "text": "Yes", "thread": true }));
+    let shown = post(&bob, room, "reply", Some(kind), reply.clone()).await;
+    post(&eve, room, "reply", Some(kind), reply.clone()).await;
+    viewer.shows(root, json!({ "thread": { "replies": 2 } })).await;
+    call(&ada_elsewhere, &format!("PUT {block}"), Value::Null).await;
+    viewer.shows(root, json!({ "thread": { "replies": 1, "last_seq": shown } })).await;
+    let shown = post(&bob, room, "reply", Some(kind), reply).await;
+    viewer.shows(root, json!({ "thread": { "replies": 2, "last_seq": shown } })).await;
 }
 
 pub(crate) async fn a_thread_names_its_unread_mentions_also_without_the_inbox(
@@ -253,6 +262,14 @@ pub(crate) async fn a_kept_mention_counts_until_it_is_read(Team { ada, bob, room
     simple.send(read).await;
     keeper.shows(key, json!({ "unread": 0, "mentions": 0 })).await;
     keeper.shows(item, json!({ "unread": false })).await;
+
+    let own = say(&ada, room, "Done").await;
+    let reaction = post(&bob, room, "reaction", Some(own), json!({ "emoji": "👍" })).await;
+    keeper.send(json!({ "type": "read", "room": room, "seq": reaction })).await;
+    keeper.shows(key, json!({ "read_seq": reaction })).await;
+    call(&ada, &format!("PATCH /v1/rooms/{room}/inbox"), json!({ "unread": [reaction] })).await;
+    keeper.shows(&format!("inbox/{room}/{reaction}"), json!({ "unread": true, "has_state": true })).await;
+    assert_eq!(keeper.item("totals")["unread"], 0, "a reaction is no unread message");
 }
 
 pub(crate) async fn sending_reads_only_what_was_shown(Team { ada, bob, room, .. }: Team) {
