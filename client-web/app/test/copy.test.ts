@@ -1,4 +1,5 @@
 /** What the copy for the next visit has. The test takes the server's part. */
+import "./stubpage.js";
 import { withMentions, type InboxItem, type ListedRoom, type OwnProfile } from "@rookery/sdk";
 import { expect, test, vi } from "vitest";
 import { chat } from "../src/lib/chat.svelte.js";
@@ -7,18 +8,6 @@ import { kept } from "../src/lib/state/kept.svelte.js";
 import { writeCopy } from "../src/lib/storage/cache.js";
 import { tellItems } from "./view.js";
 
-vi.hoisted(() => {
-  vi.useFakeTimers();
-  const addEventListener = () => {};
-  const page = {
-    localStorage: null,
-    addEventListener,
-    document: { addEventListener },
-    location: new URL("http://127.0.0.1/"),
-    navigator: { userAgent: "" },
-  };
-  for (const [name, value] of Object.entries(page)) vi.stubGlobal(name, value);
-});
 vi.mock("../src/lib/storage/cache.js");
 
 const mention = (seq: number, text: string): InboxItem => ({

@@ -1,23 +1,11 @@
 /** What an open inbox learns without a reload. The test takes the server's part. */
+import "./stubpage.js";
 import { inThread, withMentions, type Entry, type InboxItem, type ListedRoom, type PageOfLog } from "@rookery/sdk";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { InboxFeed } from "../src/inbox/feed.svelte.js";
 import { chat } from "../src/lib/chat.svelte.js";
 import { LISTED } from "../src/lib/state/client.js";
 import { replaceItems } from "./view.js";
-
-vi.hoisted(() => {
-  vi.useFakeTimers();
-  const addEventListener = () => {};
-  const page = {
-    localStorage: null,
-    addEventListener,
-    document: { addEventListener },
-    location: new URL("http://127.0.0.1/"),
-    navigator: { userAgent: "" },
-  };
-  for (const [name, value] of Object.entries(page)) vi.stubGlobal(name, value);
-});
 
 const { rookery } = chat;
 Object.defineProperty(rookery, "me", { value: "ada" });

@@ -1,4 +1,5 @@
 /** The states of inbox items on their way to the server. The application's state is real, and the test takes the server's part. */
+import "./stubpage.js";
 import {
   Refusal,
   withMentions,
@@ -24,19 +25,6 @@ import { account } from "../src/lib/storage/account.js";
 import { beginQueue } from "../src/lib/storage/queue.svelte.js";
 import { NOTHING_SHOWN } from "../src/lib/timeline/past.js";
 import { replaceItems } from "./view.js";
-
-vi.hoisted(() => {
-  vi.useFakeTimers();
-  const addEventListener = () => {};
-  const page = {
-    localStorage: null,
-    addEventListener,
-    document: { addEventListener },
-    location: new URL("http://127.0.0.1/"),
-    navigator: { userAgent: "" },
-  };
-  for (const [name, value] of Object.entries(page)) vi.stubGlobal(name, value);
-});
 
 const { rookery } = chat;
 const plain = (seq: number): Entry => ({ seq, at: seq, from: "bob", kind: "message", body: { text: "x" } });

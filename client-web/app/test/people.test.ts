@@ -1,4 +1,5 @@
 /** Whom the message field mentions, and what the page shows of a status. The application's state is real; the test takes the part of the server. */
+import "./stubpage.js";
 import type { Entry, ListedRoom, OwnProfile, Profile } from "@rookery/sdk";
 import { render } from "svelte/server";
 import { beforeEach, describe, expect, test, vi } from "vitest";
@@ -8,18 +9,6 @@ import { RoomPeople } from "../src/lib/people/people.js";
 import ProfileCard from "../src/parts/ProfileCard.svelte";
 import { userGroups } from "../src/team/groups.js";
 
-vi.hoisted(() => {
-  vi.useFakeTimers();
-  const addEventListener = () => {};
-  const page = {
-    localStorage: null,
-    addEventListener,
-    document: { addEventListener },
-    location: new URL("http://127.0.0.1/"),
-    navigator: { userAgent: "" },
-  };
-  for (const [name, value] of Object.entries(page)) vi.stubGlobal(name, value);
-});
 // Only the build has the list of emoji.
 vi.mock("../src/lib/composer/emoji.svelte.js", () => ({ shortcodes: { replace: (text: string) => text } }));
 

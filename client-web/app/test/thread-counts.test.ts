@@ -1,4 +1,5 @@
 /** The numbers of unread replies in followed threads. The test takes the server's part. */
+import "./stubpage.js";
 import type { FollowedThread } from "@rookery/sdk";
 import { beforeEach, expect, test, vi } from "vitest";
 import { chat } from "../src/lib/chat.svelte.js";
@@ -6,19 +7,6 @@ import { preferences } from "../src/lib/settings/preferences.svelte.js";
 import { BASIC_LISTS, LISTED } from "../src/lib/state/client.js";
 import { account } from "../src/lib/storage/account.js";
 import { tellItems } from "./view.js";
-
-vi.hoisted(() => {
-  vi.useFakeTimers();
-  const addEventListener = () => {};
-  const page = {
-    localStorage: null,
-    addEventListener,
-    document: { addEventListener },
-    location: new URL("http://127.0.0.1/"),
-    navigator: { userAgent: "" },
-  };
-  for (const [name, value] of Object.entries(page)) vi.stubGlobal(name, value);
-});
 
 const ALL_THREADS = { ...BASIC_LISTS, only_unread_threads: false };
 const { rookery, threads } = chat;
