@@ -66,7 +66,7 @@ use crate::{
 pub(crate) const EVERYBODY: UserId = UserId::from_u128(0);
 /// How often heads are sent.
 const NOTIFY_EVERY: Duration = Duration::from_secs(1);
-/// A lone server stops ticking after so many ticks without an event. Previews and the cleanup of authors count rounds up to this number.
+/// A single server stops ticking after so many ticks without an event. Previews and the cleanup of authors need that many rounds to finish.
 const QUIET_TICKS: u32 = 10;
 /// Parts of [`ChangedHeads`] with a lock of their own: rooms write to one, the actor reads all.
 const HEADS_SHARDS: usize = 16;

@@ -49,7 +49,7 @@ const ROOMS: usize = 500;
 const DELAY: Duration = Duration::from_secs(1);
 /// Between two comparisons of all rooms with the index.
 const COMPARE_INTERVAL: Duration = Duration::from_secs(60 * 60);
-/// Between two looks whether an index on another machine was lost, while nothing is written.
+/// How often a remote index is checked for a loss while nothing is written.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// After an error.
 const RETRY_DELAY: Duration = Duration::from_secs(5);

@@ -127,7 +127,7 @@ mod tests {
 
     use super::*;
 
-    /// Sends to these rooms, each of which takes so many seconds. The one that takes none reaches its deadline.
+    /// Sends to these rooms, each of which takes so many seconds. Zero stands for a send that reaches its deadline.
     fn sends(all: &[(u128, u64)]) -> KeyedSends {
         let send = |(seq, &(room, seconds)): (Seq, _)| {
             let room = RoomId::from_u128(room);

@@ -14,7 +14,7 @@ use store::{
 use super::Messages;
 use crate::error::Error;
 
-/// The newest replies of a thread whose authors are read. Older ones count.
+/// The authors of so many of a thread's newest replies are checked. Older replies always count.
 const EXAMINED: usize = 1_000;
 /// Rows that are in memory at a time.
 const READ_ROWS: usize = 100;

@@ -113,8 +113,8 @@ impl Checkpointer {
         self.pages.load(Relaxed) >= LONG_LOG_PAGES
     }
 
-    /// Copies the whole log on this thread and truncates its file, which may have erased text beyond the part in use. Returns `false`
-    /// at once if a reader or a copy prevents that.
+    /// Copies the whole log on this thread and truncates its file, whose unused end may still contain erased text. Returns
+    /// `false` at once if a reader or a copy prevents that.
     pub(super) fn empty(&mut self, db: &Connection) -> bool {
         if self.is_copying() || db.busy_timeout(Duration::ZERO).is_err() {
             return false;

@@ -29,7 +29,7 @@ use crate::StoreError;
 const MAX_GROUP: usize = 256;
 /// After this time without jobs, the thread may move buffered rows and merge the write-ahead log.
 const IDLE_TIMEOUT: Duration = Duration::from_millis(250);
-/// That takes six syncs, so a few small writes wait for others for this long.
+/// How long a merge is postponed after a few small writes, because it takes six syncs.
 const MERGE_INTERVAL: Duration = Duration::from_secs(30);
 /// How long the gaps of pages may delay a stop.
 const CLEAR_TIME_LIMIT: Duration = Duration::from_secs(2);

@@ -185,7 +185,7 @@ pub async fn in_room(
     Ok(items)
 }
 
-/// The entries of a user's newest records, without a look at the entries themselves.
+/// The room and sequence number of a user's newest inbox records. It does not read the entries.
 ///
 /// # Errors
 /// When the store fails.
